@@ -12,9 +12,9 @@ import {
 } from '@aws-sdk/client-ec2';
 import { deadline } from '../../base/clock/deadline.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
-import { limitResponseBody } from '../object-stores/s3/client.ts';
 import { reloadAwsConfigFiles } from '../object-stores/s3/credentials.ts';
 import { failureOf, reasonOf } from '../object-stores/s3/errors.ts';
+import { limitResponseBody } from '../object-stores/s3/response-body.ts';
 import type { FindPeers } from './find-peers.ts';
 import { parseLabels } from './labels.ts';
 import { send } from './request-json.ts';

@@ -1,6 +1,5 @@
 import type { Agent } from 'node:http';
 import type { AgentOptions } from 'node:https';
-import { Readable } from 'node:stream';
 import { rootCertificates } from 'node:tls';
 import type { PutObjectCommandInput, S3 } from '@aws-sdk/client-s3';
 import { z } from 'zod';
@@ -15,6 +14,7 @@ import { credentialsOf, regionOf } from './credentials.ts';
 import { s3Error } from './errors.ts';
 import { trackPermissions } from './permissions.ts';
 import { RenewingCredentials } from './renewed-credentials.ts';
+import { limitAnswers } from './response-body.ts';
 
 const CONNECT_TIMEOUT_MS = 5_000;
 /** The longest time without any traffic on a connection. */
@@ -168,25 +168,6 @@ async function readCaCertificates(path: string): Promise<string[]> {
   }
 }
 
-/** The maximum response size. A listing page has 1,000 keys of at most 1 KiB, plus some markup. */
-const MAX_RESPONSE_BYTES = 16 * 1024 * 1024;
-
-/**
- * Aborts responses that are far larger than any valid one, because the SDK buffers a whole response
- * in memory. Object bodies are exempt, because their reader has its own limit.
- */
-function limitAnswers(s3: S3): void {
-  s3.middlewareStack.add(
-    (next, { commandName }) =>
-      async (args) => {
-        const output = await next(args);
-        if (commandName !== 'GetObjectCommand') limitResponseBody(output.response);
-        return output;
-      },
-    { step: 'deserialize', priority: 'low', name: 'limitAnswers' },
-  );
-}
-
 const serverHeaderSchema = z.object({ headers: z.object({ server: z.string() }) });
 
 /** Reports the `Server` header of each response that has one. The SDK does not pass it on. */
@@ -200,31 +181,4 @@ function watchServerHeader(s3: S3, onServer: (server: string) => void): void {
     },
     { step: 'deserialize', priority: 'low', name: 'watchServerHeader' },
   );
-}
-
-/** Makes a response body fail if it is too large. */
-export function limitResponseBody(response: unknown): void {
-  if (hasBody(response)) response.body = limitedBody(response.body);
-}
-
-function hasBody(response: unknown): response is { body: Readable } {
-  return (
-    typeof response === 'object' &&
-    response !== null &&
-    'body' in response &&
-    response.body instanceof Readable
-  );
-}
-
-function limitedBody(body: Readable): Readable {
-  return Readable.from(limitBytes(body, MAX_RESPONSE_BYTES), { objectMode: false });
-}
-
-async function* limitBytes(body: Readable, maxBytes: number): AsyncGenerator<Uint8Array> {
-  let bytes = 0;
-  for await (const chunk of body as AsyncIterable<Uint8Array>) {
-    bytes += chunk.length;
-    if (bytes > maxBytes) throw Object.assign(new Error(), { name: 'AnswerTooLong' });
-    yield chunk;
-  }
 }

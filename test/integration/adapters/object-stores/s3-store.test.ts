@@ -36,6 +36,13 @@ describe('objects in a bucket', () => {
     expect((await objects.list('', bounds())).map(({ key }) => key)).not.toContain('a/data');
   });
 
+  test('are listed under their exact names, even if those look like fields of a listing', async () => {
+    const { server, objects } = await start();
+    const key = 'größe/<ETag>1</ETag>';
+    await server.write('backups', `prod/etcd/${key}`, 'abc');
+    expect(await objects.list('', bounds())).toEqual([{ key, sizeBytes: 3 }]);
+  });
+
   test('are encrypted by the service with the configured KMS key', async () => {
     const { server, objects } = await start({ kmsKeyId: 'alias/backups' });
     await objects.create('small', bodyOf('x'), bounds());
