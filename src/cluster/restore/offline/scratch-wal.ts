@@ -79,6 +79,8 @@ export class ScratchWal {
       join(snapshots, `${hexadecimal(end.term)}-${hexadecimal(index)}.snap`),
       snapshot,
     );
+    // ext4 would write the whole file to the disk if the rename replaced another.
+    await rm(path);
     await rename(this.#nextPath, path);
   }
 }
