@@ -1,8 +1,8 @@
 /**
  * Node.js has only the IEEE polynomial, and etcd uses Castagnoli's. Row N of the table is for a
- * byte that N more bytes follow, so that eight bytes can be added at once.
+ * byte that N more bytes follow, so that sixteen bytes can be added at once.
  */
-const table = Int32Array.from({ length: 8 * 256 }, (_, index) => {
+const table = Int32Array.from({ length: 16 * 256 }, (_, index) => {
   let value = index & 0xff;
   for (let bits = 8 + 8 * (index >> 8); bits > 0; bits -= 1) {
     value = (value >>> 1) ^ (value & 1 ? 0x82f63b78 : 0);
@@ -10,22 +10,32 @@ const table = Int32Array.from({ length: 8 * 256 }, (_, index) => {
   return value;
 });
 
-export function crc32c(bytes: Uint8Array, before: number, start = 0, end = bytes.length): number {
+export function crc32c(bytes: Uint8Array, before: number): number {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  return crc32cBetween(view, before, 0, bytes.length);
+}
+
+/** Like `crc32c`, for many small parts of one buffer. */
+export function crc32cBetween(view: DataView, before: number, start: number, end: number): number {
   let crc = ~before;
   let at = start;
-  for (const last = end - 8; at <= last; at += 8) {
+  for (const last = end - 16; at <= last; at += 16) {
     crc =
-      (table[1792 + ((crc ^ (bytes[at] ?? 0)) & 0xff)] ?? 0) ^
-      (table[1536 + (((crc >>> 8) ^ (bytes[at + 1] ?? 0)) & 0xff)] ?? 0) ^
-      (table[1280 + (((crc >>> 16) ^ (bytes[at + 2] ?? 0)) & 0xff)] ?? 0) ^
-      (table[1024 + ((crc >>> 24) ^ (bytes[at + 3] ?? 0))] ?? 0) ^
-      (table[768 + (bytes[at + 4] ?? 0)] ?? 0) ^
-      (table[512 + (bytes[at + 5] ?? 0)] ?? 0) ^
-      (table[256 + (bytes[at + 6] ?? 0)] ?? 0) ^
-      (table[bytes[at + 7] ?? 0] ?? 0);
+      lookUpWord(view.getInt32(at + 12, true), 0) ^
+      lookUpWord(view.getInt32(at + 8, true), 4) ^
+      lookUpWord(view.getInt32(at + 4, true), 8) ^
+      lookUpWord(view.getInt32(at, true) ^ crc, 12);
   }
-  for (; at < end; at += 1) {
-    crc = (crc >>> 8) ^ (table[(crc ^ (bytes[at] ?? 0)) & 0xff] ?? 0);
-  }
+  for (; at < end; at += 1) crc = (crc >>> 8) ^ (table[(crc ^ view.getUint8(at)) & 0xff] ?? 0);
   return ~crc >>> 0;
+}
+
+function lookUpWord(word: number, followingBytes: number): number {
+  const row = 256 * followingBytes;
+  return (
+    (table[row + 768 + (word & 0xff)] ?? 0) ^
+    (table[row + 512 + ((word >>> 8) & 0xff)] ?? 0) ^
+    (table[row + 256 + ((word >>> 16) & 0xff)] ?? 0) ^
+    (table[row + (word >>> 24)] ?? 0)
+  );
 }

@@ -17,6 +17,7 @@ const usualLengthBytes = 2;
 /** Encodes fields straight into one buffer, because a replay encodes millions of messages. */
 export class MessageWriter {
   #buffer = Buffer.allocUnsafe(256);
+  #view: DataView | null = null;
   #length = 0;
 
   get length(): number {
@@ -24,8 +25,9 @@ export class MessageWriter {
   }
 
   /** Holds what has been written. A later write may replace it with a larger one. */
-  get buffer(): Buffer {
-    return this.#buffer;
+  get view(): DataView {
+    this.#view ??= new DataView(this.#buffer.buffer, this.#buffer.byteOffset, this.#buffer.length);
+    return this.#view;
   }
 
   /** Appends zeros, and returns their offset. */
@@ -107,6 +109,7 @@ export class MessageWriter {
     const larger = Buffer.allocUnsafe(Math.ceil(1.5 * needed));
     this.#buffer.copy(larger, 0, 0, this.#length);
     this.#buffer = larger;
+    this.#view = null;
   }
 }
 

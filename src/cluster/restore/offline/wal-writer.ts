@@ -1,5 +1,5 @@
 import { type FileHandle, open } from 'node:fs/promises';
-import { crc32c } from '../../../adapters/etcd/data-dir/crc32c.ts';
+import { crc32cBetween } from '../../../adapters/etcd/data-dir/crc32c.ts';
 import { MessageWriter, message } from '../../../adapters/etcd/data-dir/protobuf.ts';
 import { frameHeaderBytes, recordTypes } from '../../../adapters/etcd/data-dir/wal-records.ts';
 
@@ -97,14 +97,17 @@ export class WalWriter {
     const recordBytes = end - frameAt - frameHeaderBytes;
     const padding = -recordBytes & 7;
     out.zeros(padding);
-    const { buffer } = out;
-    const crc = crc32c(buffer, this.#crc, end - dataBytes, end);
+    const { view } = out;
+    const crc = crc32cBetween(view, this.#crc, end - dataBytes, end);
     this.#crc = crc;
     for (let at = 0; at < checksumBytes; at += 1) {
-      buffer[checksumAt + at] = ((crc >>> (7 * at)) & 127) | (at < checksumBytes - 1 ? 128 : 0);
+      view.setUint8(
+        checksumAt + at,
+        ((crc >>> (7 * at)) & 127) | (at < checksumBytes - 1 ? 128 : 0),
+      );
     }
-    buffer.writeUInt32LE(recordBytes, frameAt);
-    if (padding > 0) buffer[frameAt + frameHeaderBytes - 1] = 0x80 | padding;
+    view.setUint32(frameAt, recordBytes, true);
+    if (padding > 0) view.setUint8(frameAt + frameHeaderBytes - 1, 0x80 | padding);
   }
 
   async flush(): Promise<void> {

@@ -10,6 +10,15 @@ test('CRC-32C has the standard check value, wherever the data is split', () => {
   }
 });
 
+test('CRC-32C of many bytes at once equals that of one byte after another', () => {
+  const bytes = Buffer.from(Array.from({ length: 100 }, (_, at) => at * 151));
+  let crc = 0;
+  for (let end = 1; end <= bytes.length; end += 1) {
+    crc = crc32c(bytes.subarray(end - 1, end), crc);
+    expect(crc32c(bytes.subarray(0, end), 0)).toBe(crc);
+  }
+});
+
 test('numbers of every length are encoded as protobufjs encodes them', () => {
   for (let bits = 0; bits <= 53; bits += 1) {
     for (const value of [2 ** bits - 1, 2 ** bits, -(2 ** bits)]) {
