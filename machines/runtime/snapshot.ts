@@ -23,19 +23,21 @@ export function nodeSnapshot(
   context: NodeContext,
   previous?: NodeSnapshot,
 ): NodeSnapshot {
-  const isUnchanged = chartNames.every(
-    (name) => previous?.charts[name]._nodes === snapshots[name]._nodes,
-  );
-  const value =
-    previous && isUnchanged ? previous.value : publicState((name) => snapshots[name].value);
+  // No closure here may use `previous`, or `matches` would keep every earlier snapshot in memory.
+  const isUnchanged = previous !== undefined && haveSameStates(previous.charts, snapshots);
+  const value = isUnchanged ? previous.value : publicState((name) => snapshots[name].value);
   return {
     status: snapshots.node.status,
     charts: snapshots,
     context,
     value,
     matches: (state) => matchesState(state, value),
-    hasTag: previous && isUnchanged ? previous.hasTag : tagLookup(snapshots),
+    hasTag: isUnchanged ? previous.hasTag : tagLookup(snapshots),
   };
+}
+
+function haveSameStates(a: ChartSnapshots, b: ChartSnapshots): boolean {
+  return chartNames.every((name) => a[name]._nodes === b[name]._nodes);
 }
 
 function tagLookup(snapshots: ChartSnapshots): NodeSnapshot['hasTag'] {

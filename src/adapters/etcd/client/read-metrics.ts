@@ -5,7 +5,8 @@ export function parseMetrics(text: string): EtcdMetrics {
   const [, memberId] = /^etcd_server_id\{server_id="([0-9a-f]+)"\}/m.exec(text) ?? [];
   if (memberId === undefined) throw missingMetricError('etcd_server_id');
   return {
-    memberId,
+    // Without a copy, the ID would keep all of `text` in memory.
+    memberId: Buffer.from(memberId).toString(),
     leaderChanges: sampleOf(text, 'etcd_server_leader_changes_seen_total'),
     walFsync: histogramOf(text, 'etcd_disk_wal_fsync_duration_seconds'),
     backendCommit: histogramOf(text, 'etcd_disk_backend_commit_duration_seconds'),

@@ -1,3 +1,5 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { concat, NEVER, Observable, of, Subject } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import type { NodeEvent } from '../../../../machines/node/events.ts';
@@ -116,6 +118,21 @@ describe('the driver', () => {
       [3, 'host.surveyed'],
     ]);
     expect(driver.snapshot.context.identity).toEqual(identity());
+  });
+
+  test('keeps no earlier snapshot in memory', async () => {
+    const { driver, entries } = createDriver(ready);
+    driver.start();
+    await flushPromises();
+    driver.send(peersSeen);
+    const earlier = new WeakRef(driver.snapshot);
+    for (let step = 0; step < 10; step += 1) driver.send(peersSeen);
+    entries.length = 0;
+    await flushPromises();
+    setFlagsFromString('--expose-gc');
+    runInNewContext('gc')();
+    expect(earlier.deref()).toBeUndefined();
+    expect(driver.snapshot.context.peers).toHaveLength(2);
   });
 
   test('handles early events after its first step, and starts nothing twice', async () => {
