@@ -1,17 +1,12 @@
 import { setFlagsFromString } from 'node:v8';
 import type { Invocation } from '../command.ts';
+import { limitHeapGrowth } from '../heap-growth.ts';
 
-/**
- * V8 sizes its heap for the whole machine, and lets garbage grow to several times the live data. It
- * reads these options at each collection, so they work in a running process.
- */
-const heapOptions = ['--semi-space-growth-factor=1', '--heap-growing-percent=50'];
-
-/**
- * Runs `e2d backup` with a small heap. The options must be set before its code is loaded, which
- * grows the heap. V8 then rejects the build's code cache, so other commands do not set them.
- */
+/** Runs `e2d backup` with a small heap. This comes first, because loading code grows the heap. */
 export async function run(invocation: Invocation): Promise<number> {
-  if (invocation.terminal.ownsProcess) for (const option of heapOptions) setFlagsFromString(option);
+  if (invocation.terminal.ownsProcess) {
+    limitHeapGrowth();
+    setFlagsFromString('--semi-space-growth-factor=1');
+  }
   return (await import('./backup.ts')).run(invocation);
 }

@@ -22,6 +22,7 @@ import type { RunDeps } from '../../node/run.ts';
 import { stopLeftoverEtcd } from '../../node/stop-leftover-etcd.ts';
 import { awaitConfig } from '../await-config.ts';
 import type { Invocation } from '../command.ts';
+import { limitHeapGrowth } from '../heap-growth.ts';
 import { remedyOf } from '../present-error.ts';
 import { addNodeFlags } from '../status/node-flags.ts';
 import { listenForStop } from '../stop-signals.ts';
@@ -30,11 +31,14 @@ import { listenForStop } from '../stop-signals.ts';
 const lingerMs = 5000;
 
 const reloadTimeoutMs = 2000;
+/** After this time, a node has loaded the code that it needs to start etcd. */
+const startUpMs = 10_000;
 
 export async function run(invocation: Invocation): Promise<number> {
   const { flags } = invocation;
   // Make every file that e2d and etcd create private by default.
   process.umask(0o077);
+  if (invocation.terminal.ownsProcess) setTimeout(limitHeapGrowth, startUpMs).unref();
   const environment = realHostEnvironment();
   const { stop, release } = listenForStop();
   const complete = nodeFlagAdder(invocation, environment);

@@ -260,7 +260,8 @@ async function renameUnderClaim(from: string, to: string): Promise<void> {
   }
 }
 
-const bufferBytes = 1024 * 1024;
+/** Most files are small segments, for which a large buffer would only be garbage. */
+const bufferBytes = { first: 32 * 1024, later: 1024 * 1024 };
 
 /** The size and `Checksum` of a file, to compare it with what was written. */
 interface ReadBackResult {
@@ -271,8 +272,8 @@ interface ReadBackResult {
 /** Reads a file back, optionally in steps while it is still being written. */
 export class FileReadBack {
   readonly #file: Pick<OpenFile, 'read'>;
-  readonly #buffer = Buffer.allocUnsafe(bufferBytes);
   readonly #checksum = new Checksum();
+  #buffer = Buffer.allocUnsafe(bufferBytes.first);
   #bytes = 0;
 
   constructor(file: Pick<OpenFile, 'read'>) {
@@ -285,7 +286,10 @@ export class FileReadBack {
    */
   async upTo(end: number, onRead?: (bytes: number) => void): Promise<void> {
     while (this.#bytes < end) {
-      const length = Math.min(bufferBytes, end - this.#bytes);
+      if (this.#bytes >= bufferBytes.later && this.#buffer.length < bufferBytes.later) {
+        this.#buffer = Buffer.allocUnsafe(bufferBytes.later);
+      }
+      const length = Math.min(this.#buffer.length, end - this.#bytes);
       const { bytesRead } = await this.#file.read(this.#buffer, 0, length, this.#bytes);
       if (bytesRead === 0) return;
       this.#checksum.add(this.#buffer.subarray(0, bytesRead));

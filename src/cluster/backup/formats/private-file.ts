@@ -3,41 +3,41 @@ import { E2dError, textOf } from '../../../base/errors/e2d-error.ts';
 import { PendingFile } from '../../../base/files/atomic-file.ts';
 import { writeAll } from '../../../base/files/write-all.ts';
 
-const bufferBytes = 1024 * 1024;
-
 /** A `PendingFile` with buffered writes, for large content. */
 export class PrivateFile {
   readonly handle: FileHandle;
   readonly #file: PendingFile;
   readonly #finalPath: string;
-  #filling = Buffer.allocUnsafe(bufferBytes);
-  #spare = Buffer.allocUnsafe(bufferBytes);
+  #filling: Buffer;
+  #spare: Buffer;
   #filled = 0;
   /** The write in progress. It continues while the next buffer is filled. */
   #writing: Promise<void> = Promise.resolve();
 
-  private constructor(file: PendingFile, to: string) {
+  private constructor(file: PendingFile, to: string, bufferBytes: number) {
     this.handle = file.handle;
     this.#file = file;
     this.#finalPath = to;
+    this.#filling = Buffer.allocUnsafe(bufferBytes);
+    this.#spare = Buffer.allocUnsafe(bufferBytes);
   }
 
   /**
    * Creates the file in the same directory as `to`. Like the other methods, it rejects with
    * `E2D_OUTPUT_FILE`.
    */
-  static async create(to: string): Promise<PrivateFile> {
+  static async create(to: string, { bufferBytes = 1024 * 1024 } = {}): Promise<PrivateFile> {
     const file = await wrapWriteError(to, PendingFile.create(to, { isHidden: true }));
-    return new PrivateFile(file, to);
+    return new PrivateFile(file, to, bufferBytes);
   }
 
   async write(bytes: Uint8Array): Promise<void> {
     for (let at = 0; at < bytes.length; ) {
-      const part = bytes.subarray(at, at + bufferBytes - this.#filled);
+      const part = bytes.subarray(at, at + this.#filling.length - this.#filled);
       this.#filling.set(part, this.#filled);
       at += part.length;
       this.#filled += part.length;
-      if (this.#filled === bufferBytes) await this.#swap();
+      if (this.#filled === this.#filling.length) await this.#swap();
     }
   }
 

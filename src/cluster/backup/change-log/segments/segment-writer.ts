@@ -20,6 +20,8 @@ import {
 import type { ChangeLogBase, RunningHash } from './running-hash.ts';
 
 const flushThresholdBytes = 64 * 1024;
+/** Each segment leaves its buffers behind as garbage, which V8 collects only after 64 MB. */
+const fileBufferBytes = 32 * 1024;
 
 /** A segment that has been fully written to a file. */
 export interface ClosedSegment {
@@ -69,7 +71,8 @@ export class SegmentWriter {
     start: ChangeLogBase,
     hash: RunningHash,
   ): Promise<SegmentWriter> {
-    return new SegmentWriter({ path, file: await PrivateFile.create(path) }, start, hash);
+    const file = await PrivateFile.create(path, { bufferBytes: fileBufferBytes });
+    return new SegmentWriter({ path, file }, start, hash);
   }
 
   /** The size of what was added, before compression. */
