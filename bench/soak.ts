@@ -1,7 +1,8 @@
 /**
  * Runs 3 nodes with continuous backup at 1,000 writes a second, and checks that e2d's memory, file
  * descriptors and state directory stay flat. It compares the last sixth of the run with the second
- * sixth, after the warm-up. `--minutes N` sets the duration (default 60).
+ * sixth, after the warm-up. `--minutes N` sets the duration (default 60). `--speed N` makes the same
+ * writes and segments N times as fast.
  */
 import { readdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -13,9 +14,15 @@ import { median, printTable, type Row } from './compare.ts';
 import { residentMb } from './process-use.ts';
 import { writeSteadily } from './write-load.ts';
 
-const flagIndex = process.argv.indexOf('--minutes');
-const minutes = flagIndex < 0 ? 60 : Number(process.argv[flagIndex + 1]);
-if (!(minutes > 0)) throw new Error('--minutes must be a positive number');
+function positiveAfter(flag: string, fallback: number): number {
+  const at = process.argv.indexOf(flag);
+  const value = at < 0 ? fallback : Number(process.argv[at + 1]);
+  if (!(value > 0)) throw new Error(`${flag} must be a positive number`);
+  return value;
+}
+
+const minutes = positiveAfter('--minutes', 60);
+const speed = positiveAfter('--speed', 1);
 const sampleCount = 60;
 
 function megabytesIn(directory: string, except?: string): number {
@@ -64,14 +71,16 @@ function rowsOf(name: string, samples: readonly Sample[]): Row[] {
 }
 
 const { shelf, remove } = fileTestStore();
-const cluster = new TestCluster({ size: 3, defaultTimeouts: true, flags: shelf.access });
+const flags = [...shelf.access, '--backup-delay', `${Math.round(5_000 / speed)}ms`];
+const cluster = new TestCluster({ size: 3, defaultTimeouts: true, flags });
 const client = new Etcd3({ hosts: cluster.nodes.map(({ endpoint }) => endpoint) });
 try {
   await cluster.startHealthy();
   await shelf.hasSnapshot(0, { cluster });
   const history: Sample[][] = [];
   while (history.length < sampleCount) {
-    await writeSteadily(client, { keysPerSecond: 1_000, seconds: (minutes * 60) / sampleCount });
+    const seconds = (minutes * 60) / sampleCount / speed;
+    await writeSteadily(client, { keysPerSecond: 1_000 * speed, seconds });
     const samples = cluster.nodes.map(sampleOf);
     history.push(samples);
     const memory = median(samples.map((sample) => sample.memory)).toFixed(0);
