@@ -44,13 +44,19 @@ export function hasExpired(signal: AbortSignal): boolean {
   return expired.has(signal);
 }
 
-/** Returns a signal that aborts with the first of `signals`. Use `deadline` to add a timeout. */
+/**
+ * Returns a signal that aborts with the first of `signals`. Use `deadline` to add a timeout. On
+ * Node.js 20, each call leaves an entry in each of `signals`, so frequent work uses `subscribe`.
+ */
 export function anySignal(signals: readonly (AbortSignal | undefined)[]): AbortSignal {
   return AbortSignal.any(signals.filter((signal) => signal !== undefined));
 }
 
-/** All callbacks share one listener, because a long-lived parent can have hundreds at a time. */
-function subscribe(parent: AbortSignal, onAbort: () => void): () => void {
+/**
+ * Returns the function that unsubscribes. All callbacks share one listener, because a long-lived
+ * parent can have hundreds at a time.
+ */
+export function subscribe(parent: AbortSignal, onAbort: () => void): () => void {
   const callbacks = callbacksOf.get(parent) ?? new Set();
   callbacksOf.set(parent, callbacks.add(onAbort));
   if (callbacks.size === 1) parent.addEventListener('abort', runCallbacks);

@@ -126,10 +126,10 @@ export class BackupSource {
   async watch(onReading: (reading: SourceReading) => void, stop: AbortSignal): Promise<ErrorInfo> {
     const { clock, log } = this.#deps;
     let answeredMs = clock.nowMs();
+    const { endpoint, checkpoints } = this.#require();
+    const signal = anySignal([stop, endpoint.lost]);
     for (;;) {
       const current = this.#require();
-      const { endpoint, checkpoints } = current;
-      const signal = anySignal([stop, endpoint.lost]);
       void this.#others.refresh(endpoint, current.status.clusterId).then((warnings) => {
         for (const warning of warnings) log.warn({ rule: 'S22' }, `${warning}.`);
       });

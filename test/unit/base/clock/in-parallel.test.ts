@@ -1,3 +1,4 @@
+import { getEventListeners } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
@@ -24,6 +25,17 @@ test('keeps the order of results and respects the concurrency limit', async () =
     },
   );
   await fc.assert(property, { numRuns: 100 });
+});
+
+test('leaves nothing on a long-lived signal', async () => {
+  const parent = new AbortController().signal;
+  await inParallel([1], async (item) => item, { atMost: 1, signal: parent });
+  expect(getEventListeners(parent, 'abort')).toEqual([]);
+  // Node.js keeps the signals of `AbortSignal.any` in a set under a symbol.
+  const sets = Object.getOwnPropertySymbols(parent)
+    .filter(({ description }) => /Depend.ntSignals/.test(description))
+    .map((symbol) => parent[symbol]?.size ?? 0);
+  expect(Math.max(0, ...sets)).toBe(0);
 });
 
 test('many requests can listen to the signal without a Node warning', async () => {
