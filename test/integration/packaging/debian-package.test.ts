@@ -43,12 +43,14 @@ describe.skipIf(blocker !== null)(`the package, below systemd (${blocker ?? 'rea
       { what: 'systemd has started e2d again', withinMs: 60_000 },
     );
 
+  /** Returns the lineage that this version writes. */
   const waitForBackupBy = (version: string) =>
     waitUntil(
       async () => {
         const status = await machine.run('e2d status --state-dir /var/lib/e2d-backup || true');
         const records = await machine.run('find /mnt/backup -name _etcd_backup.meta');
-        return records !== '' && status.includes(`(e2d ${version}, `);
+        const isReady = records !== '' && status.includes(`(e2d ${version}, `);
+        return isReady && /^Lineage: +(\S+)/m.exec(status)?.[1];
       },
       { what: `e2d ${version} backs up etcd`, withinMs: 60_000 },
     );
@@ -166,12 +168,12 @@ describe.skipIf(blocker !== null)(`the package, below systemd (${blocker ?? 'rea
 
   test('S16: is upgraded while etcd keeps running', async () => {
     const [etcd, before] = [await etcdPid(), await property('MainPID')];
+    const lineage = await waitForBackupBy('1.0');
     await install('1.1');
     await waitForNewPid(before);
     expect(await machine.run('e2d status')).toContain('(e2d 1.1, ');
     expect(await etcdPid()).toBe(etcd);
-    await waitForBackupBy('1.1');
-    expect(await machine.run('journalctl --unit e2d-backup')).not.toContain('KILL');
+    expect(await waitForBackupBy('1.1')).toBe(lineage);
   });
 
   test('S9: starts automatically after a reboot, with its data', async () => {
