@@ -96,6 +96,16 @@ export const backupOnlyGuards: readonly Guard[] = [
     caughtBy: inLineages('only if this one replaced it'),
   },
   {
+    id: 'S26-external-other-history',
+    rule: 'S26',
+    guard: 'a cluster that ran alongside this one does not count as its earlier history',
+    prevents: 'get-key returns a value of another cluster that shares the backup store.',
+    file: 'machines/backup/planner/external.ts',
+    find: '!ofCluster.includes(one)',
+    without: 'false',
+    caughtBy: inLineages('outlasts the start of ours'),
+  },
+  {
     id: 'S6-external-clone',
     rule: 'S6',
     guard: 'retention keeps the last snapshots of a cluster and its clone',

@@ -1,4 +1,3 @@
-import { historiesOfLineage } from '../../../machines/backup/histories.ts';
 import { type RestorableRange, rangesOf } from '../../../machines/backup/planner/ranges.ts';
 import { loadValues } from '../../base/config/load-config.ts';
 import { BackupReader } from '../../cluster/backup/listing/backup-reader.ts';
@@ -26,9 +25,11 @@ export async function readRanges(
     invocation,
     async ({ snapshots }) => {
       const backup = await BackupReader.open(snapshots, { signal });
-      const histories = historiesOfLineage(backup.listing.entries, status.cluster.lineage ?? '');
-      for (const { lineage } of histories) await backup.listLogs(lineage);
       const requester = backup.requester(restoreTargetFor(null, backup));
+      const lineages = [status.cluster.lineage ?? ''];
+      const histories = await backup.histories({ ...requester, lineages, isLineageCertain: true });
+      if ('kind' in histories) return [];
+      for (const { lineage } of histories) await backup.listLogs(lineage);
       return histories.flatMap((history) => rangesOf(history, backup.contents, requester));
     },
     status,
