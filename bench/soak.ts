@@ -1,8 +1,8 @@
 /**
  * Runs 3 nodes with continuous backup at 1,000 writes a second, and checks that e2d's memory, file
  * descriptors and state directory stay flat. It compares the last sixth of the run with the second
- * sixth, after the warm-up. `--minutes N` sets the duration (default 60). `--speed N` makes the same
- * writes and segments N times as fast.
+ * sixth, after the warm-up. `--minutes N` sets the duration (default 60). `--speed N` makes the
+ * same writes and segments N times as fast.
  */
 import { readdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -23,6 +23,7 @@ function positiveAfter(flag: string, fallback: number): number {
 
 const minutes = positiveAfter('--minutes', 60);
 const speed = positiveAfter('--speed', 1);
+if (speed > 5) throw new Error('--speed must be at most 5, because a segment takes at least 1 s');
 const sampleCount = 60;
 
 function megabytesIn(directory: string, except?: string): number {
