@@ -14,7 +14,7 @@ import { credentialsOf, regionOf } from './credentials.ts';
 import { s3Error } from './errors.ts';
 import { trackPermissions } from './permissions.ts';
 import { RenewingCredentials } from './renewed-credentials.ts';
-import { limitAnswers } from './response-body.ts';
+import { reduceResponses } from './response-body.ts';
 
 const CONNECT_TIMEOUT_MS = 5_000;
 /** The longest time without any traffic on a connection. */
@@ -113,7 +113,7 @@ export async function openBucket(location: S3Location, settings: S3Settings): Pr
       ...(await agentsFor(settings)),
     },
   });
-  limitAnswers(s3);
+  reduceResponses(s3);
   signWithoutBody(s3);
   trackPermissions(s3, region);
   if (isRenewed) credentials.watch(s3);

@@ -9,7 +9,7 @@ const MAX_RESPONSE_BYTES = 16 * 1024 * 1024;
  * Reduces what the SDK buffers and parses. It aborts responses that are far larger than any valid
  * one. Object bodies are exempt, because their reader has its own limit.
  */
-export function limitAnswers(s3: S3): void {
+export function reduceResponses(s3: S3): void {
   s3.middlewareStack.add(
     (next, { commandName }) =>
       async (args) => {
@@ -18,7 +18,7 @@ export function limitAnswers(s3: S3): void {
         if (commandName === 'ListObjectsV2Command') trimListing(output.response);
         return output;
       },
-    { step: 'deserialize', priority: 'low', name: 'limitAnswers' },
+    { step: 'deserialize', priority: 'low', name: 'reduceResponses' },
   );
 }
 
