@@ -1,3 +1,4 @@
+import type { CertificateReport } from '../../../machines/status-report.ts';
 import type { Certificate } from './read-certificates.ts';
 
 const dayMs = 86_400_000;
@@ -25,6 +26,21 @@ export function expiryOf(certificates: readonly Certificate[], now: Date): Expir
   const leftMs = earliestMs - now.getTime();
   const stage = leftMs <= 0 ? 0 : (warningDays.find((days) => leftMs <= days * dayMs) ?? null);
   return { notAfter: new Date(earliestMs), leftMs, stage };
+}
+
+interface CertificateFile extends Pick<CertificateReport, 'role' | 'path'> {
+  readonly certificates: readonly Certificate[];
+}
+
+/** Describes the files for the status. A file without certificates is left out. */
+export function expiryReports(files: readonly CertificateFile[], now: Date): CertificateReport[] {
+  return files.flatMap(({ role, path, certificates }) => {
+    const expiry = expiryOf(certificates, now);
+    const leaf = certificates[0];
+    if (expiry === null || leaf === undefined) return [];
+    const { notAfter, leftMs } = expiry;
+    return [{ role, path, subject: leaf.subject, notAfter: notAfter.toISOString(), leftMs }];
+  });
 }
 
 /** Returns the warning about an expiring file, including `advice`. Null if no warning is due. */

@@ -56,7 +56,7 @@ export function externalEtcdOf(invocation: Invocation, settings: Settings): Exte
     if (certificate && key) checkKeyPair(tls, { certificate, key });
     return { tls, login, timeoutMs: callTimeoutMs };
   };
-  return { urls, clientCertFile: certificate ?? null, credentials };
+  return { urls, clientCertFile: certificate || null, credentials };
 }
 
 const callTimeoutMs = 5_000;

@@ -2,7 +2,7 @@ import { type Observable, ReplaySubject } from 'rxjs';
 import type { CertificateReport } from '../../../machines/status-report.ts';
 import { type Unknown, unknown } from '../../../machines/verdict.ts';
 import type { EndpointTls } from '../../adapters/etcd/client/connection.ts';
-import { expiryOf, expiryWarning } from '../../adapters/x509/expiry.ts';
+import { expiryOf, expiryReports, expiryWarning } from '../../adapters/x509/expiry.ts';
 import { type Certificate, readCertificates } from '../../adapters/x509/read-certificates.ts';
 import type { Clock } from '../../base/clock/clock.ts';
 import { startPolling } from '../../base/clock/polling.ts';
@@ -111,14 +111,7 @@ export class CertificateWatch {
   readonly shown = (): EndpointTls => this.#clientTls;
 
   report(): readonly CertificateReport[] {
-    const now = this.#deps.clock.wallTime();
-    return this.#fileStates.flatMap(({ role, path, certificates }) => {
-      const expiry = expiryOf(certificates, now);
-      const leaf = certificates[0];
-      if (expiry === null || leaf === undefined) return [];
-      const { notAfter, leftMs } = expiry;
-      return [{ role, path, subject: leaf.subject, notAfter: notAfter.toISOString(), leftMs }];
-    });
+    return expiryReports(this.#fileStates, this.#deps.clock.wallTime());
   }
 
   /** Returns why the dates in `report` do not show that the certificates are valid, or null. */

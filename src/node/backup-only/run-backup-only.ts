@@ -76,13 +76,12 @@ export async function runBackupOnly(config: BackupOnlyConfig, deps: BackupOnlyDe
 
 async function runChart(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: ResourceStack) {
   const { log, stop, control } = deps;
-  const { stateDir, http, clientCertFile } = config;
+  const { stateDir, http } = config;
   let lastThrown: unknown = null;
   const settings = settingsOf(config);
   const journal = owned.add(openEventLog(config, settings, log), (one) => one.close());
   const { backup, source } = openBackup(config, deps, owned);
-  const certificate = clientCertFile ? new ClientCertificateWatch(clientCertFile, clock) : null;
-  await owned.add(certificate, (one) => one?.stop())?.refresh();
+  const certificate = await watchCertificate(config, owned);
   const inspection = new Inspection(clock);
   const logStep = logSteps(log, ({ snapshot }) => backup.health.noteStep(snapshot));
   const driver = new Driver({
@@ -144,6 +143,13 @@ async function runChart(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: R
   backup.startWatching();
   const last = await driver.ended;
   if (last.matches('failed')) throw failureOf(last, lastThrown);
+}
+
+async function watchCertificate({ clientCertFile }: BackupOnlyConfig, owned: ResourceStack) {
+  if (clientCertFile === null) return null;
+  const watch = owned.add(new ClientCertificateWatch(clientCertFile, clock), (one) => one.stop());
+  await watch.refresh();
+  return watch;
 }
 
 function openBackup(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: ResourceStack) {

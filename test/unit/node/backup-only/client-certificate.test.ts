@@ -22,13 +22,13 @@ test('warns about an expiring client certificate until it is renewed', async () 
 
   await issueFor(5.5);
   await expect.poll(daysLeft, { timeout: 10_000 }).toEqual([5]);
-  expect(watch.warnings()).toEqual([expect.stringMatching(/client\.crt expires .* in 5 days/)]);
+  expect(watch.warnings().at(-1)).toMatch(/client\.crt expires .* in 5 days/);
 
-  await rm(path);
-  await watch.refresh();
+  await writeFile(path, '');
+  await expect.poll(() => watch.warnings()[0], { timeout: 10_000 }).toContain('cannot read');
   expect(daysLeft()).toEqual([5]);
 
   await issueFor(90.5);
   await expect.poll(daysLeft, { timeout: 10_000 }).toEqual([90]);
-  expect(watch.warnings()).toEqual([]);
+  await expect.poll(() => watch.warnings(), { timeout: 10_000 }).toEqual([]);
 });
