@@ -2,7 +2,7 @@ import type { NodeSettings } from '../../../machines/node/settings.ts';
 import { usualLagEntries } from '../../../machines/quorum.ts';
 import { minorOf } from '../../../machines/versions/version-conflicts.ts';
 import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
-import type { ConnectionOptions } from '../../adapters/etcd/client/connection.ts';
+import type { ConnectionOptions, EndpointTls } from '../../adapters/etcd/client/connection.ts';
 import { createPinnedEndpoint } from '../../adapters/etcd/client/pinned-endpoint.ts';
 import { identityPath } from '../../adapters/etcd/data-dir/identity-file.ts';
 import { systemClock as clock } from '../../base/clock/clock.ts';
@@ -53,7 +53,7 @@ export interface BackupOnlyDeps {
   readonly stop: StopSignals;
   readonly control: NodeControl;
   /** Called for every connection, because certificates may have been renewed. */
-  readonly credentials: () => Promise<ConnectionOptions>;
+  readonly credentials: () => Promise<ConnectionOptions & { readonly tls: EndpointTls }>;
   /** Finds or installs an etcd for restore tests. `minor` is that of the cluster, such as `3.6`. */
   readonly locateEtcd: (minor: string | undefined, signal: AbortSignal) => Promise<EtcdBinaries>;
 }
@@ -81,7 +81,7 @@ async function runChart(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: R
   const settings = settingsOf(config);
   const journal = owned.add(openEventLog(config, settings, log), (one) => one.close());
   const { backup, source } = openBackup(config, deps, owned);
-  const certificate = await watchCertificate(config, owned);
+  const certificate = await watchCertificate(config, deps, owned);
   const inspection = new Inspection(clock);
   const logStep = logSteps(log, ({ snapshot }) => backup.health.noteStep(snapshot));
   const driver = new Driver({
@@ -100,6 +100,7 @@ async function runChart(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: R
     },
     settled: () => undefined,
   });
+  const ownWarnings = () => [...(certificate?.warnings() ?? []), ...eventLogWarnings(journal)];
   const status = () =>
     backupOnlyStatus(driver.snapshot, {
       ...inspection.since.ages(),
@@ -108,12 +109,8 @@ async function runChart(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: R
       clock,
       clientUrl: source.current?.endpoint.url ?? settings.clientUrl,
       certificates: certificate?.report() ?? [],
-      warnings: [
-        ...source.warnings,
-        ...backup.warnings(),
-        ...(certificate?.warnings() ?? []),
-        ...eventLogWarnings(journal),
-      ],
+      certificateProblem: certificate?.problem() ?? null,
+      warnings: [...source.warnings, ...backup.warnings(), ...ownWarnings()],
     });
   const methods = {
     status,
@@ -145,9 +142,14 @@ async function runChart(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: R
   if (last.matches('failed')) throw failureOf(last, lastThrown);
 }
 
-async function watchCertificate({ clientCertFile }: BackupOnlyConfig, owned: ResourceStack) {
-  if (clientCertFile === null) return null;
-  const watch = owned.add(new ClientCertificateWatch(clientCertFile, clock), (one) => one.stop());
+async function watchCertificate(
+  { clientCertFile: path }: BackupOnlyConfig,
+  { credentials }: BackupOnlyDeps,
+  owned: ResourceStack,
+) {
+  if (path === null) return null;
+  const read = async () => (await credentials()).tls.certificate;
+  const watch = owned.add(new ClientCertificateWatch(path, read, clock), (one) => one.stop());
   await watch.refresh();
   return watch;
 }

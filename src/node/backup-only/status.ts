@@ -23,9 +23,7 @@ export function backupOnlyStatus(snapshot: NodeSnapshot, inputs: BackupOnlyInput
   const verdict = <State extends string>(state: State) =>
     failed ? unknown(failed, inputs.etcdSinceMs ?? 0) : observed(state, inputs.probeAgeMs ?? 0);
   const [etcd, quorum] = [verdict('healthy'), verdict('held')];
-  // Only a connection shows that etcd accepts a certificate that has not expired.
-  const dates = report.verdicts?.certificates ?? null;
-  const certificates = dates === null || dates.state === 'expired' ? dates : verdict('valid');
+  const { backup = null, certificates = null } = report.verdicts ?? {};
   const waitingFor = sourceWait(context);
   const warnings = [...new Set([...snapshotWarnings(report.snapshots), ...inputs.warnings])];
   const idleStep = warnings.length === 0 ? nothingToDo : `${checkWarning}: ${warnings[0]}`;
@@ -33,7 +31,7 @@ export function backupOnlyStatus(snapshot: NodeSnapshot, inputs: BackupOnlyInput
     ...report,
     backupOnly: { endpoints: context.settings.sourceEndpoints ?? [] },
     node: { ...report.node, name: 'backup' },
-    verdicts: { etcd, quorum, backup: report.verdicts?.backup ?? null, certificates },
+    verdicts: { etcd, quorum, backup, certificates },
     waitingFor,
     needsOperator: waitingFor !== null,
     etcd: {
