@@ -15,7 +15,20 @@ beforeAll(async () => {
   await cluster.startHealthy();
   flags = ['--data-dir', cluster.node(0).dataDir];
   const endpoints = createEndpointPool();
-  await fragment(endpoints.at(`http://${(await cluster.leader()).endpoint}`), 30);
+  const leader = endpoints.at(`http://${(await cluster.leader()).endpoint}`);
+  await fragment(leader, 30);
+  // Each member compacts in the background, and counts the pages as free only after a later write.
+  const isFragmentedEverywhere = async () => {
+    await leader.put('/later', 'write', { timeoutMs: 10_000 });
+    const statuses = await Promise.all(
+      cluster.nodes.map(({ endpoint }) => endpoints.at(`http://${endpoint}`).status()),
+    );
+    return statuses.every((one) => one.dbSizeBytes - one.dbSizeInUseBytes > 25_000_000);
+  };
+  await waitUntil(isFragmentedEverywhere, {
+    what: 'every member has space to reclaim',
+    withinMs: 60_000,
+  });
   endpoints.close();
   const knowsPeerDiskSpace = async () =>
     (await cluster.node(0).report()).peers.filter((peer) => peer.diskFreeBytes).length === 2;
