@@ -1,6 +1,6 @@
 import type { RestoreRequest } from '../../../machines/backup/planner/types.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
-import { parseRestoreRequest } from '../../cluster/backup/change-log/follow-plan.ts';
+import { parseRestoreRequest } from '../../cluster/backup/change-log/point-names.ts';
 import type { BackupReader } from '../../cluster/backup/listing/backup-reader.ts';
 import {
   describePoint,

@@ -8,7 +8,8 @@ import { parseRestorePointName, utcSeconds } from '../../../machines/backup/snap
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
-import { nameOfPlan, runWithPlan } from '../../cluster/backup/change-log/follow-plan.ts';
+import { runWithPlan } from '../../cluster/backup/change-log/follow-plan.ts';
+import { nameOfPlan } from '../../cluster/backup/change-log/point-names.ts';
 import type { BackupReader } from '../../cluster/backup/listing/backup-reader.ts';
 import { findEntry } from '../../cluster/backup/listing/find.ts';
 import { restoreTargetFor } from '../../cluster/backup/listing/restorable-points.ts';

@@ -4,7 +4,7 @@ import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { largest } from '../../../machines/largest.ts';
 import type { RestoreSource } from '../../../machines/preflight/restore.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { nameOfPlan } from '../backup/change-log/follow-plan.ts';
+import { nameOfPlan } from '../backup/change-log/point-names.ts';
 import {
   anyEtcdVersion,
   type BackupReader,

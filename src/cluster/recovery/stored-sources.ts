@@ -12,11 +12,8 @@ import type { StoredSource } from '../../../machines/recovery/rank-sources.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
-import {
-  nameOfPoint,
-  parseRestoreRequest,
-  refusalToError,
-} from '../backup/change-log/follow-plan.ts';
+import { refusalToError } from '../backup/change-log/follow-plan.ts';
+import { nameOfPoint, parseRestoreRequest } from '../backup/change-log/point-names.ts';
 import type { BackupReader } from '../backup/listing/backup-reader.ts';
 import { findEntry } from '../backup/listing/find.ts';
 import type { Listing } from '../backup/listing/read-catalogue.ts';

@@ -15,13 +15,8 @@ import {
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
-import {
-  nameOfPlan,
-  nameOfPoint,
-  parseRestoreRequest,
-  type Query,
-  runWithPlan,
-} from '../backup/change-log/follow-plan.ts';
+import { type Query, runWithPlan } from '../backup/change-log/follow-plan.ts';
+import { nameOfPlan, nameOfPoint, parseRestoreRequest } from '../backup/change-log/point-names.ts';
 import { BrokenChangeLogError } from '../backup/change-log/segments/change-log-errors.ts';
 import {
   anyEtcdVersion,

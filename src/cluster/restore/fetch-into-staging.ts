@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
-import { nameOfPlan } from '../backup/change-log/follow-plan.ts';
+import { nameOfPlan } from '../backup/change-log/point-names.ts';
 import type { BackupReader } from '../backup/listing/backup-reader.ts';
 import type { OpenSnapshots } from '../backup/open-snapshots.ts';
 import { restoreSpaceForEntry } from './disk-space.ts';

@@ -1,7 +1,8 @@
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
-import { nameOfPlan, type RevealedDamage } from '../backup/change-log/follow-plan.ts';
+import type { RevealedDamage } from '../backup/change-log/follow-plan.ts';
+import { nameOfPlan } from '../backup/change-log/point-names.ts';
 import {
   BrokenChangeLogError,
   DamagedSegmentError,

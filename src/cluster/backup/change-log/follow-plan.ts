@@ -4,15 +4,10 @@ import type {
   RestorePoint,
   RestoreRequest,
 } from '../../../../machines/backup/planner/types.ts';
-import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
-import {
-  parseRestorePointName,
-  restorePointName,
-} from '../../../../machines/backup/snapshot-id.ts';
 import { largest } from '../../../../machines/largest.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import type { BackupReader, RestoreRequester } from '../listing/backup-reader.ts';
-import { findEntry } from '../listing/find.ts';
+import { nameOfPoint } from './point-names.ts';
 import { BrokenChangeLogError, DamagedSegmentError } from './segments/change-log-errors.ts';
 
 /** A request to the restore planner. */
@@ -32,31 +27,6 @@ export interface Query {
 export interface RevealedDamage {
   readonly unusable: Map<string, string>;
   readonly brokenSegments: Set<string>;
-}
-
-/** Reads `latest`, `ID`, `ID@REVISION` or `ID@latest`. Throws `E2D_SNAPSHOT_UNKNOWN`. */
-export function parseRestoreRequest(
-  name: string,
-  entries: readonly SnapshotEntry[],
-): RestoreRequest {
-  const [, historyId] = /^(.+)@latest$/.exec(name) ?? [];
-  if (historyId !== undefined) return { kind: 'latest', from: findEntry(entries, historyId).id };
-  const { id, revision } = parseRestorePointName(name);
-  if (id === 'latest')
-    return revision === null ? { kind: 'latest' } : { kind: 'revision', revision };
-  const from = findEntry(entries, id).id;
-  return revision === null ? { kind: 'snapshot', id: from } : { kind: 'revision', revision, from };
-}
-
-/** Returns the name that `parseRestoreRequest` reads as this point. */
-export function nameOfPoint({ entry, revision }: RestorePoint): string {
-  return revision === entry.record.revision ? entry.id : restorePointName(entry.id, revision);
-}
-
-/** Returns a name that means this plan's state, whatever is stored later. */
-export function nameOfPlan({ entry, revision, ranges, isPinned }: RestorePlan): string {
-  const isSnapshotOnly = revision === null || (ranges.length === 0 && !isPinned);
-  return isSnapshotOnly ? entry.id : restorePointName(entry.id, revision);
 }
 
 /** Returns the plan for a query, or throws the planner's refusal. */

@@ -9,7 +9,7 @@ import {
   snapshotsByLineage,
   takenAtMs,
 } from '../../../../machines/backup/snapshot-order.ts';
-import { nameOfPlan, nameOfPoint } from '../change-log/follow-plan.ts';
+import { nameOfPlan, nameOfPoint } from '../change-log/point-names.ts';
 import { anyEtcdVersion, type BackupReader, type RestoreRequester } from './backup-reader.ts';
 
 // S28: the restore points that advice names. Each is an answer of the restore planner, which also

@@ -5,7 +5,7 @@ import { refuseRestoreRequest } from '../../../../machines/restore-requests/refu
 import type { StatusReport } from '../../../../machines/status-report.ts';
 import { createEndpointPool } from '../../../adapters/etcd/client/endpoint-pool.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
-import { parseRestoreRequest } from '../../../cluster/backup/change-log/follow-plan.ts';
+import { parseRestoreRequest } from '../../../cluster/backup/change-log/point-names.ts';
 import {
   chooseSource,
   planRecoveryRequest,

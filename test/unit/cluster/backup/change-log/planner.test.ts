@@ -6,11 +6,11 @@ import { branchRevision, type PointInTime } from '../../../../../machines/backup
 import { isE2dEntry } from '../../../../../machines/backup/snapshot-order.ts';
 import { ChangeLogTracker } from '../../../../../src/cluster/backup/change-log/change-log-tracker.ts';
 import {
-  parseRestoreRequest,
   requirePlan,
   runWithPlan,
   SnapshotTooNewError,
 } from '../../../../../src/cluster/backup/change-log/follow-plan.ts';
+import { parseRestoreRequest } from '../../../../../src/cluster/backup/change-log/point-names.ts';
 import { changesSince } from '../../../../../src/cluster/backup/key-history/changes-since.ts';
 import type { RestoreRequester } from '../../../../../src/cluster/backup/listing/backup-reader.ts';
 import { planRestoreTest } from '../../../../../src/cluster/restore/plan-restore-test.ts';
