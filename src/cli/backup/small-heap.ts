@@ -1,12 +1,17 @@
 import { setFlagsFromString } from 'node:v8';
 import type { Invocation } from '../command.ts';
-import { limitHeapGrowth } from '../heap-growth.ts';
 
-/** Runs `e2d backup` with a small heap. This comes first, because loading code grows the heap. */
+/**
+ * V8 sizes its heap for the whole machine, and lets garbage grow to several times the live data. It
+ * reads these options at each collection, so they work in a running process.
+ */
+const heapOptions = ['--semi-space-growth-factor=1', '--heap-growing-percent=50'];
+
+/**
+ * Runs `e2d backup` with a small heap. The options must be set before its code is loaded, which
+ * grows the heap. This file therefore shares no code with a node, whose bundle would load first.
+ */
 export async function run(invocation: Invocation): Promise<number> {
-  if (invocation.terminal.ownsProcess) {
-    limitHeapGrowth();
-    setFlagsFromString('--semi-space-growth-factor=1');
-  }
+  if (invocation.terminal.ownsProcess) for (const option of heapOptions) setFlagsFromString(option);
   return (await import('./backup.ts')).run(invocation);
 }
