@@ -24,13 +24,11 @@ import { cpuTimer } from '../test/support/cpu-time.ts';
 import { MemoryStore } from '../test/support/memory-store.ts';
 import { startS3Server } from '../test/support/s3-server/s3-server.ts';
 import { testedE2d } from '../test/support/test-node.ts';
-import { printTable, type Row } from './compare.ts';
+import { parsePositive, printTable, type Row } from './compare.ts';
 import { secondsOfEtcdAlone } from './etcd-alone.ts';
 
-const numberAfter = (flag: string, fallback: number) =>
-  process.argv.includes(flag) ? Number(process.argv[process.argv.indexOf(flag) + 1]) : fallback;
-const segmentCount = numberAfter('--segments', 17_280);
-const changesPerSegment = numberAfter('--changes', 58);
+const segmentCount = parsePositive(process.argv, '--segments', 17_280);
+const changesPerSegment = parsePositive(process.argv, '--changes', 58);
 const keyCount = 20_000;
 const requestMs = 30;
 /** It is written only in the first segment, so a lookup has to rule out all the others. */

@@ -27,6 +27,14 @@ export function parseRuns(argv: readonly string[], fallback: number): number {
   return runs;
 }
 
+/** Returns the number after a flag, or the default. */
+export function parsePositive(argv: readonly string[], flag: string, fallback: number): number {
+  const index = argv.indexOf(flag);
+  const value = index < 0 ? fallback : Number(argv[index + 1]);
+  if (!(value > 0)) throw new Error(`${flag} must be a positive number`);
+  return value;
+}
+
 /** Returns the value of `--megabytes N`, or the default. */
 export function parseMegabytes<T>(argv: readonly string[], fallback: T): number | T {
   const index = argv.indexOf('--megabytes');

@@ -10,19 +10,12 @@ import { Etcd3 } from 'etcd3';
 import { TestCluster } from '../test/support/cluster.ts';
 import { fileTestStore } from '../test/support/shelf.ts';
 import type { TestNode } from '../test/support/test-node.ts';
-import { median, printTable, type Row } from './compare.ts';
+import { median, parsePositive, printTable, type Row } from './compare.ts';
 import { residentMb } from './process-use.ts';
 import { writeSteadily } from './write-load.ts';
 
-function positiveAfter(flag: string, fallback: number): number {
-  const at = process.argv.indexOf(flag);
-  const value = at < 0 ? fallback : Number(process.argv[at + 1]);
-  if (!(value > 0)) throw new Error(`${flag} must be a positive number`);
-  return value;
-}
-
-const minutes = positiveAfter('--minutes', 60);
-const speed = positiveAfter('--speed', 1);
+const minutes = parsePositive(process.argv, '--minutes', 60);
+const speed = parsePositive(process.argv, '--speed', 1);
 if (speed > 5) throw new Error('--speed must be at most 5, because a segment takes at least 1 s');
 const sampleCount = 60;
 
