@@ -18,6 +18,9 @@ const firstReleaseCommit = 'e8a18a6e0faab0cb9f719b058e8304f3bf50ae4b';
 /** The first release with continuous backup. */
 export const secondReleaseCommit = '3c31f5e0';
 
+/** The release that a rollback returns to. */
+export const latestReleaseCommit = 'd58f1403';
+
 /** Checks whether the git history includes the first release. */
 export function hasFirstReleaseCommit(): boolean {
   return hasCommit(firstReleaseCommit);
@@ -37,9 +40,9 @@ function unpackCommit(commit: string, directory: string, paths: readonly string[
   symlinkSync(join(project, 'node_modules'), join(directory, 'node_modules'));
 }
 
-/** Returns the command that runs the second release from its sources, which saves a build. */
-export function unpackSecondRelease(directory: string): readonly string[] {
-  unpackCommit(secondReleaseCommit, directory, ['src', 'machines', 'package.json']);
+/** Returns the command that runs a release from its sources, which saves a build. */
+export function unpackRelease(commit: string, directory: string): readonly string[] {
+  unpackCommit(commit, directory, ['src', 'machines', 'package.json']);
   return [join(project, 'node_modules/.bin/tsx'), join(directory, 'src/cli/main.ts')];
 }
 

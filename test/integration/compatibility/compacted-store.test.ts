@@ -8,7 +8,12 @@ import { SnapshotKey } from '../../../src/cluster/backup/formats/snapshot-key.ts
 import { BusyLog, saveEmptySnapshot } from '../../support/busy-backup.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
-import { hasCommit, secondReleaseCommit, unpackSecondRelease } from '../../support/other-e2d.ts';
+import {
+  hasCommit,
+  latestReleaseCommit,
+  secondReleaseCommit,
+  unpackRelease,
+} from '../../support/other-e2d.ts';
 import { fileTestStore } from '../../support/shelf.ts';
 import { testedE2d } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -55,11 +60,14 @@ async function expectLatestRestored(program: readonly string[], dataDir: string)
   );
 }
 
-test('3c31f5e0 restores the latest revision from a compacted backup store', async ({ skip }) => {
-  skip(!hasCommit(secondReleaseCommit), 'the history is not here');
-  const program = unpackSecondRelease(await mkdtemp(join(directory, 'release-')));
-  await expectLatestRestored(program, 'earlier');
-});
+test.for([latestReleaseCommit, secondReleaseCommit])(
+  '%s restores the latest revision from a compacted backup store',
+  async (commit, { skip }) => {
+    skip(!hasCommit(commit), 'the history is not here');
+    const program = unpackRelease(commit, await mkdtemp(join(directory, 'release-')));
+    await expectLatestRestored(program, commit);
+  },
+);
 
 test('commands use the merged objects, but a restore test also checks the originals', async () => {
   await truncate(segmentFiles[100] ?? '', 30);

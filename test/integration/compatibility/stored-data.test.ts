@@ -167,12 +167,13 @@ describe.each(releases)('the backup store of %s', (release) => {
     if (release === '1e7bd644') {
       await machine.start('--health-check-timeout', '3s', '--snapshot-keep-daily', '3d');
       expect(machine.node.log).toContain('--snapshot-keep-daily is 3 d, which is inconsistent');
-    } else await machine.startAndApproveRestore(listed.entries[0].id, node.lineage);
+    } else if (release === 'd58f1403') await machine.start();
+    else await machine.startAndApproveRestore(listed.entries[0].id, node.lineage);
     expect(await machine.keys()).toEqual(latestKeys);
   });
 });
 
-test.each(['1e7bd644', '3c31f5e0'])(
+test.each(['d58f1403', '1e7bd644', '3c31f5e0'])(
   'the control files of %s keep their content',
   async (release) => {
     const machine = machineForTest(release);

@@ -8,91 +8,96 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { openFileStore } from '../../../src/adapters/object-stores/directory/store.ts';
 import { readMerged } from '../../../src/cluster/backup/change-log/segments/merged-format.ts';
 import { parseMergedName } from '../../../src/cluster/backup/change-log/segments/merged-names.ts';
-import { SnapshotKey } from '../../../src/cluster/backup/formats/snapshot-key.ts';
+import { keyFromFile } from '../../../src/cluster/backup/formats/snapshot-key.ts';
 import { ShutdownLog } from '../../../src/cluster/shutdown/shutdown-log.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import { readFixture, unpack } from './releases.ts';
 
-const { node, snapshots, ticks } = readFixture('1e7bd644', 'contents.json');
-let directory: string;
-let store: string;
+describe.each([
+  { release: 'd58f1403', merged: ['1 true', '2 true'] },
+  { release: '1e7bd644', merged: ['1 true', '2 true', '1 false'] },
+])('the backup store of $release', ({ release, merged }) => {
+  const { node, snapshots, ticks } = readFixture(release, 'contents.json');
+  let directory: string;
+  let store: string;
 
-beforeEach(() => {
-  directory = unpack('1e7bd644', 'store', mkdtempSync(join(tmpdir(), 'e2d-compatibility-')));
-  store = join(directory, 'store');
-});
-afterEach(() => rmSync(directory, { recursive: true }));
+  beforeEach(() => {
+    directory = unpack(release, 'store', mkdtempSync(join(tmpdir(), 'e2d-compatibility-')));
+    store = join(directory, 'store');
+  });
+  afterEach(() => rmSync(directory, { recursive: true }));
 
-/** Only the second lineage is encrypted. */
-function readMergedObjects() {
-  const key = new SnapshotKey(readFileSync(join(directory, 'snapshot.key')));
-  const names = readdirSync(store, { recursive: true, encoding: 'utf8' });
-  return Promise.all(
-    names
-      .filter((name) => /-(merged|index)-/.test(name))
-      .map(async (name) => {
-        const path = join(store, name);
-        const content = await readMerged(
-          createReadStream(path),
-          name.includes(node.lineage) ? key : null,
-        );
-        const originals = content.index.segments.map((one) => join(dirname(path), one.name));
-        return { ...parseMergedName(basename(name))!, ...content, originals };
-      }),
-  );
-}
-
-// Readers fall back to the original segments, so a restore would not notice an unreadable object.
-test('every merged object and index of 1e7bd644 opens whole', async () => {
-  const objects = await readMergedObjects();
-  expect(new Set(objects.map(({ level, hasCopies }) => `${level} ${hasCopies}`))).toEqual(
-    new Set(['1 true', '2 true', '1 false']),
-  );
-  for (const { level, hasCopies, index, copies, originals } of objects) {
-    expect(index.segments.filter(({ isIndexed }) => isIndexed)).toHaveLength(12 ** level);
-    expect(index.puts.map(([key]) => key)).toContain('/app/tick');
-    expect(copies.map((copy) => Buffer.from(copy).toString('hex'))).toEqual(
-      originals.map((path) => (hasCopies ? readFileSync(path, 'hex') : '')),
+  /** Only the second lineage is encrypted. */
+  async function readMergedObjects() {
+    const key = await keyFromFile(join(directory, 'snapshot.key'));
+    const names = readdirSync(store, { recursive: true, encoding: 'utf8' });
+    return Promise.all(
+      names
+        .filter((name) => /-(merged|index)-/.test(name))
+        .map(async (name) => {
+          const path = join(store, name);
+          const content = await readMerged(
+            createReadStream(path),
+            name.includes(node.lineage) ? key : null,
+          );
+          const originals = content.index.segments.map((one) => join(dirname(path), one.name));
+          return { ...parseMergedName(basename(name))!, ...content, originals };
+        }),
     );
   }
-});
 
-test('a lookup finds every write in the copies and indexes of 1e7bd644', async () => {
-  for (const { hasCopies, originals } of await readMergedObjects()) {
-    if (hasCopies) for (const path of originals) truncateSync(path, 30);
-  }
-  const { exit, out, err } = await callE2d(
-    ...['snapshot', 'log', '--key', '/app/tick', '--since', '100y', '--json'],
-    ...['--snapshot-backup-url', `file://${store}`],
-    ...['--snapshot-encryption-key-file', join(directory, 'snapshot.key')],
-  );
-  expect(exit, err).toBe(0);
-  // The line that marks the rollback has no revision.
-  const revisionsOf = (lines: { revision?: number }[]) =>
-    lines.flatMap(({ revision }) => revision ?? []);
-  expect(revisionsOf(JSON.parse(`[${out.trim().split('\n')}]`))).toEqual(revisionsOf(ticks));
-});
-
-test('S29: the shutdown reports, records and claims of 1e7bd644 open whole', async () => {
-  const bounds = { signal: new AbortController().signal };
-  const kinds = [];
-  for (const lineage of [snapshots[0].lineage, node.lineage]) {
-    const log = new ShutdownLog(openFileStore(store).objects, lineage, bounds);
-    const shutdown = await log.latest();
-    const read: Record<string, unknown> = {
-      claim: shutdown.claim,
-      record: await log.recordOf(shutdown),
-      member: (await log.reportsOf(shutdown))[0],
-    };
-    for (const [file, { key }] of shutdown.files) {
-      const [kind = ''] = file.split(/\W/);
-      expect(read[kind]).toMatchObject(JSON.parse(readFileSync(join(store, key), 'utf8')));
-      kinds.push(kind);
+  // Readers fall back to the original segments, so a restore would not notice an unreadable object.
+  test('every merged object and index opens whole', async () => {
+    const objects = await readMergedObjects();
+    expect(new Set(objects.map(({ level, hasCopies }) => `${level} ${hasCopies}`))).toEqual(
+      new Set(merged),
+    );
+    for (const { level, hasCopies, index, copies, originals } of objects) {
+      expect(index.segments.filter(({ isIndexed }) => isIndexed)).toHaveLength(12 ** level);
+      expect(index.puts.map(([key]) => key)).toContain('/app/tick');
+      expect(copies.map((copy) => Buffer.from(copy).toString('hex'))).toEqual(
+        originals.map((path) => (hasCopies ? readFileSync(path, 'hex') : '')),
+      );
     }
-  }
-  expect(kinds).toEqual(['claim', 'record', 'member', 'record']);
+  });
+
+  test('a lookup finds every write in the copies and indexes', async () => {
+    for (const { hasCopies, originals } of await readMergedObjects()) {
+      if (hasCopies) for (const path of originals) truncateSync(path, 30);
+    }
+    const { exit, out, err } = await callE2d(
+      ...['snapshot', 'log', '--key', '/app/tick', '--since', '100y', '--json'],
+      ...['--snapshot-backup-url', `file://${store}`],
+      ...['--snapshot-encryption-key-file', join(directory, 'snapshot.key')],
+    );
+    expect(exit, err).toBe(0);
+    // The line that marks the rollback has no revision.
+    const revisionsOf = (lines: { revision?: number }[]) =>
+      lines.flatMap(({ revision }) => revision ?? []);
+    expect(revisionsOf(JSON.parse(`[${out.trim().split('\n')}]`))).toEqual(revisionsOf(ticks));
+  });
+
+  test('S29: the shutdown reports, records and claims open whole', async () => {
+    const bounds = { signal: new AbortController().signal };
+    const kinds = [];
+    for (const lineage of [snapshots[0].lineage, node.lineage]) {
+      const log = new ShutdownLog(openFileStore(store).objects, lineage, bounds);
+      const shutdown = await log.latest();
+      const read: Record<string, unknown> = {
+        claim: shutdown.claim,
+        record: await log.recordOf(shutdown),
+        member: (await log.reportsOf(shutdown))[0],
+      };
+      for (const [file, { key }] of shutdown.files) {
+        const [kind = ''] = file.split(/\W/);
+        expect(read[kind]).toMatchObject(JSON.parse(readFileSync(join(store, key), 'utf8')));
+        kinds.push(kind);
+      }
+    }
+    expect(kinds).toEqual(['claim', 'record', 'member', 'record']);
+  });
 });

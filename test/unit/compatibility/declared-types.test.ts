@@ -25,7 +25,7 @@ test.each(releases)('status and inspect keep the JSON fields and values of %s', 
   expect(broken).toEqual([]);
 });
 
-test.each(['1e7bd644', '3c31f5e0'])(
+test.each(['d58f1403', '1e7bd644', '3c31f5e0'])(
   'e2db keeps the exports, members and error codes of %s',
   (release) => {
     const exported = current.e2dbExports();

@@ -8,10 +8,11 @@ import { readLog, readText } from '../../../src/tools/inspect-page/page/read-log
 import { callE2d } from '../../support/call-e2d.ts';
 import { fixturePath, readFixture, releases, unpack } from './releases.ts';
 
-function unpackLogs(release: string): string {
+function unpackLogs(release: string, archive: 'node' | 'backup-only' = 'node'): string {
   const directory = mkdtempSync(join(tmpdir(), 'e2d-compatibility-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  return join(unpack(release, 'node', directory), 'data/e2d/events');
+  const stateDir = archive === 'node' ? 'data/e2d' : 'state';
+  return join(unpack(release, archive, directory), stateDir, 'events');
 }
 
 test.each(releases)('every entry of the event logs of %s can be read', async (release) => {
@@ -33,26 +34,42 @@ async function comparedEntries(path: string): Promise<number[]> {
   return JSON.parse(out).runs.map(({ entries }: { entries: number }) => entries);
 }
 
-test('the format 2 event logs of 1e7bd644 are compared to the end', async () => {
-  const { eventLogs } = readFixture('1e7bd644', 'contents.json');
-  expect(await comparedEntries(unpackLogs('1e7bd644'))).toEqual(
+const withFormat2 = ['d58f1403', '1e7bd644'];
+
+test.each(withFormat2)('the event logs of %s are compared to the end', async (release) => {
+  const { eventLogs } = readFixture(release, 'contents.json');
+  expect(await comparedEntries(unpackLogs(release))).toEqual(
     eventLogs.map(({ events }: { events: string[] }) => events.length),
   );
 });
 
-test('the incident bundle of 1e7bd644 opens whole, and is compared to the end', async () => {
-  const path = fixturePath('1e7bd644', 'bundle.gz');
-  const { node, bundle, bundleEntries } = readFixture('1e7bd644', 'contents.json');
-  const [opened] = (await openBundles([path])).bundles;
-  expect(opened).toMatchObject({
-    header: { createdAt: bundle.createdAt },
-    nodes: [
-      { status: { cluster: { lineage: node.lineage } }, config: { name: node.name }, warnings: [] },
-    ],
-  });
-  expect(opened?.nodes[0]?.etcdLog).toHaveLength(bundle.nodes[0].etcdLogLines);
-  expect(await comparedEntries(path)).toEqual(bundleEntries);
+test('the event logs of e2d backup of d58f1403 are compared to the end', async () => {
+  const { eventLogs } = readFixture('d58f1403', 'backup-only.json');
+  expect(await comparedEntries(unpackLogs('d58f1403', 'backup-only'))).toEqual(
+    eventLogs.map(({ events }: { events: string[] }) => events.length),
+  );
 });
+
+test.each(withFormat2)(
+  'the bundle of %s opens whole, and is compared to the end',
+  async (release) => {
+    const path = fixturePath(release, 'bundle.gz');
+    const { node, bundle, bundleEntries } = readFixture(release, 'contents.json');
+    const [opened] = (await openBundles([path])).bundles;
+    expect(opened).toMatchObject({
+      header: { createdAt: bundle.createdAt },
+      nodes: [
+        {
+          status: { cluster: { lineage: node.lineage } },
+          config: { name: node.name },
+          warnings: [],
+        },
+      ],
+    });
+    expect(opened?.nodes[0]?.etcdLog).toHaveLength(bundle.nodes[0].etcdLogLines);
+    expect(await comparedEntries(path)).toEqual(bundleEntries);
+  },
+);
 
 test('the event logs of 3c31f5e0 are compared to the end, past an intended change', async () => {
   const { exit, out } = await callE2d('replay', unpackLogs('3c31f5e0'), '--format', 'json');

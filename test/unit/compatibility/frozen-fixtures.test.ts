@@ -5,6 +5,21 @@ import { fixturePath, fixturesDirectory, releases } from './releases.ts';
 
 /** Never update these sums. If a compatibility test fails, change e2d and not the fixture. */
 const sha256 = {
+  d58f1403: {
+    'backup-only.json': 'cc80140f9d3cac412d63d45aaf497f73d6a9b6c54ce8f455368adc680a151f66',
+    'backup-only.tar.gz': 'bd619f59aec97f2aa0a7a4b013ce96a3112259397f2e7e033a98c3e85347277a',
+    'bundle.gz': '7044893173b7fe81a386eeba4e7e482b6ab8eb1e020b23f57c761c66af754c42',
+    'chart-values.json': 'e6948f4f995ae72bc4bad1638c0619e02cfe086699c947a225b1153adfab02d1',
+    'chart.tar.gz': '46c5e288b6d2a2438de9333143dbe0a642493d4fddb3d73d282eabd75c006811',
+    'commands.json': '0c01dab3239441f988871339fb84434e280fc8679b90c6a2b3d54483e9738eee',
+    'contents.json': '76320eb02e412b625f2273f139cc5cf13a5ca89a1bca28001fdfc89cc5defeae',
+    'e2d.yaml': '528060d6d9a59b5725cf2ce1f5658ceb2b5d86c5018133d90610bb9c49c5cd96',
+    'names.json': 'aab759623991c2acb34cf5020f148588803c20225c0f0f9881a4222e53c7fb7a',
+    'node.tar.gz': '8b5270d78acc1f0287285c37fcc492565e7bbf4ffd9640a70e1f4b1a2a82665d',
+    'responses.json': 'e2a180e80f4eca6a6946139cec34473204661d0ded3a23db0502414dcd798d5e',
+    'store.tar.gz': '528caf01b4f29fbdc046b9d78dd2f5a81eb12fbeb797fc0ca5c379e3d265b50e',
+    'types.json': 'bc773188bde0ea653c0efb7057487a480ab69fa2c21d3d1d538f8b7c4bbaefdb',
+  },
   '1e7bd644': {
     'bundle.gz': '52616056d2cd32a1ad4b0fe94842f87d9f34a528cc8e1ef24be74e2554ec1661',
     'commands.json': '688de13cff39b9e30bf7218e8f2f4a787c3a0571e48ce5565c96d9a51702a677',

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 /** The released commits, newest first. */
-export const releases = ['1e7bd644', '3c31f5e0', 'e8a18a6'] as const;
+export const releases = ['d58f1403', '1e7bd644', '3c31f5e0', 'e8a18a6'] as const;
 
 export const fixturesDirectory = resolve(import.meta.dirname, '../../fixtures/releases');
 
@@ -16,7 +16,11 @@ export function readFixture(release: string, name: string) {
 }
 
 /** Unpacks `NAME.tar.gz` into the directory, so that a test never changes the fixture itself. */
-export function unpack(release: string, name: 'node' | 'store', directory: string): string {
+export function unpack(
+  release: string,
+  name: 'node' | 'store' | 'backup-only' | 'chart',
+  directory: string,
+): string {
   mkdirSync(directory, { recursive: true });
   const archive = fixturePath(release, `${name}.tar.gz`);
   execFileSync('tar', ['-xzf', archive, '--no-same-owner', '-C', directory]);
