@@ -17,7 +17,11 @@ test('S26: the last value of a key is not read before its last write is backed u
     signal: stop.signal,
     lived: [{ lineage: 'oak', snapshots: [] }],
     seeker: { lineages: [] },
-    backup: { plan: async () => ({ revision: 11 }), listing: { entries: [] } },
+    backup: {
+      plan: async () => ({ revision: 11 }),
+      histories: async () => [],
+      listing: { entries: [] },
+    },
     etcd: {
       get: async () => null,
       transact: async () => ({ revision: '13' }),

@@ -84,6 +84,8 @@ describe('moving aside (S3)', () => {
 
   test('a reason cannot lead out of the data dir', async () => {
     makeMember('data');
+    // With this directory, a move to the path in the reason would succeed.
+    mkdirSync(join(dir, 'etc'));
     const moved = await moveAside(dir, '../../etc/Why not?', now);
     expect(moved).toBe(join(dir, 'member.20260304T050607Z.etc-why-not'));
   });
