@@ -53,6 +53,9 @@ export const rules = {
     'whole retention window.',
   S31: 'A replaced key is kept, because backups or other nodes may still need it.',
   S32: 'Adoption is invisible to clients.',
+  S33:
+    'A copy never displaces its original. Two clusters that claim one backup store, or one ' +
+    "gossip label and a member's address, both ask for an operator.",
 } as const;
 
 export type RuleId = keyof typeof rules;

@@ -38,7 +38,7 @@ export function affiliationOf({
  * S22: returns the answer if it applies to this node, or else `silent`.
  * - An unrelated cluster never applies.
  * - A cluster that was restored from ours (S15) does not apply while ours has quorum. It is then a
- * copy, unless it was found to have replaced ours.
+ * copy (S33), unless it was found to have replaced ours.
  * - Any other cluster of the same origin, such as a manually restored copy, applies only to a node
  * without data, and only while no live node of our lineage has data.
  * - A cluster without quorum does not apply while ours has quorum.

@@ -484,8 +484,8 @@ export const restoreGuards: readonly Guard[] = [
     caughtBy: inBackup('are taken by the leader alone'),
   },
   {
-    id: 'S15-lineage-that-runs',
-    rule: 'S15',
+    id: 'S33-lineage-that-runs',
+    rule: 'S33',
     guard: 'a lineage that has quorum does not count as replaced',
     prevents: 'Data is moved aside because a copy of the cluster is reachable.',
     file: 'machines/lifecycle/foreign-nodes.ts',
