@@ -167,6 +167,8 @@ export interface Peer {
   readonly storeContent?: string;
   /** It has read that backup store and found it empty. Announced together with the URL. */
   readonly storeIsEmpty?: true;
+  /** A hash of its `--restore-from` and `--restore-point`, while it has no data and no plan. */
+  readonly sourceMark?: string;
   /** It cannot continue without an operator. Its own status says why. */
   readonly needsOperator?: true;
   /** Members whose endpoints did not answer this peer for its latest probes. */

@@ -20,7 +20,7 @@ export type StoreFact =
 
 /** The result of listing the backup store, with a message that describes it. */
 export interface StoreReading {
-  readonly fact: Exclude<StoreFact, 'none' | 'unread'>;
+  readonly fact: Exclude<StoreFact, 'unread'>;
   /** The message for the operator. */
   readonly sentence: string;
   /** A digest of the whole listing. Nodes that share a backup store get the same digest. */
@@ -37,6 +37,16 @@ export interface StoreReading {
   readonly commandsFor?: string;
   /** When the newest snapshot was taken. Present together with `commands`. */
   readonly newestTakenAt?: string;
+  /** The source of `--restore-from`. It is read only if the backup store is `none` or `empty`. */
+  readonly restoreSource?: RestoreSourceReading;
+}
+
+/** Whether the restore planner accepts the requested point in the source of `--restore-from`. */
+export interface RestoreSourceReading {
+  /** Why it cannot be restored, in full sentences. Null if it can. */
+  readonly problem: string | null;
+  /** The nearest point that can be restored instead. */
+  readonly point?: string;
 }
 
 /** S28: a restore point that the planner has accepted, for a remedy to name. */

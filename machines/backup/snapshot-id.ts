@@ -38,6 +38,21 @@ export function ownerOfData(id: string): string | null {
   return isOwnData(id) ? id.slice(ownDataPrefix.length) : null;
 }
 
+const copyPrefix = 'copy-of-';
+
+/**
+ * Returns the id under which a plan pins a snapshot of `--restore-from`. No backup store has a
+ * snapshot of that name, so nothing can take the new cluster for the successor of its source (S33).
+ */
+export function copyId(idInSource: string): string {
+  return `${copyPrefix}${idInSource}`;
+}
+
+/** Returns a pinned snapshot's id in the source of `--restore-from`; null if not from there. */
+export function idInSource(id: string): string | null {
+  return id.startsWith(copyPrefix) ? id.slice(copyPrefix.length) : null;
+}
+
 /**
  * Returns `<id>@<revision>`, the name of a snapshot with its change log replayed up to a revision.
  * An e2d without continuous backup finds no snapshot of that name.

@@ -54,6 +54,7 @@ import {
   askForReachedSize,
   waitForDiscovery,
 } from './remembered-cluster.ts';
+import { askForOneSource, decideCopy } from './restore-from.ts';
 import { rollbackLacksQuorum } from './rollback.ts';
 import { askForOtherSize } from './size-mismatch.ts';
 import { askForOneScheme, askForTrust, askForUser, certificateRemedy } from './tls-mismatch.ts';
@@ -305,6 +306,9 @@ function decideLostDisk(facts: LifecycleFacts): Decision | null {
   const losers = facts.peers.filter((peer) => peer.data === 'lost');
   if (!ownLost && losers.length === 0) return null;
   if (mayHoldSnapshot(facts) && presentNodes(facts) >= facts.identity.requiredSize) return null;
+  const fresh = facts.restoreFrom
+    ? `a new cluster from ${facts.restoreFrom.url}`
+    : 'a new, empty cluster';
   if (facts.identity.requiredSize === 1) {
     const { memberId } = facts.identity;
     const was = memberId === null ? 'part of a planned cluster' : `member ${memberId}`;
@@ -314,14 +318,14 @@ function decideLostDisk(facts: LifecycleFacts): Decision | null {
       reason: `this node was ${was}, but its data is missing, so it cannot restart`,
       ...advise(
         takeAction('repair-disk', 'Put the data back, or mount its disk.'),
-        resetNodes({ when: 'To start a new, empty cluster instead' }),
+        resetNodes({ when: `To start ${fresh} instead` }),
       ),
       facts: cite(facts),
     };
   }
   const on = [...(ownLost ? [facts.identity] : []), ...losers].map(({ name }) => name);
   const isEveryoneHere = presentNodes(facts) >= facts.identity.requiredSize;
-  const when = 'If all disks are permanently lost and you want a new, empty cluster';
+  const when = `If all disks are permanently lost and you want ${fresh}`;
   return {
     kind: 'wait',
     rule: 'S8',
@@ -391,7 +395,9 @@ function decideNewCluster(facts: LifecycleFacts): Decision {
       return (
         askAboutKnownCluster(facts, situation) ??
         askForForgottenStore(facts, situation) ??
-        askForOtherMembers(facts, situation) ?? {
+        askForOtherMembers(facts, situation) ??
+        askForOneSource(facts, situation) ??
+        decideCopy(facts, situation) ?? {
           kind: 'act',
           path: 'bootstrap-new',
           rule: 'S7',

@@ -1,4 +1,9 @@
-import type { OfferedPoint, SnapshotOrigin, StoreFact } from '../backup/snapshot-facts.ts';
+import type {
+  OfferedPoint,
+  RestoreSourceReading,
+  SnapshotOrigin,
+  StoreFact,
+} from '../backup/snapshot-facts.ts';
 import type { LostMember, OwnData } from '../disk-facts.ts';
 import type {
   BootstrapPlan,
@@ -11,6 +16,7 @@ import type {
   Peer,
 } from '../facts.ts';
 import { mayBeMember } from '../member-hashes.ts';
+import type { RestoreFrom } from '../node/settings.ts';
 import { isSameScheme } from '../schemes.ts';
 import type { ShutdownCheck } from '../shutdown/facts.ts';
 import type { CitedFacts } from './decision.ts';
@@ -56,6 +62,10 @@ export interface LifecycleFacts {
   readonly storeUrl: string | null;
   /** The cluster whose snapshot would be restored, or null if it is unknown. */
   readonly origin: SnapshotOrigin | null;
+  /** Absent without `--restore-from`. */
+  readonly restoreFrom?: RestoreFrom | undefined;
+  /** Absent until that source has been read. */
+  readonly restoreSource?: RestoreSourceReading | undefined;
   readonly restorePolicy: 'auto' | 'manual';
   /** The missing members for which the configured wait has expired (S2), or null. */
   readonly membersPresumedLost: string | null;

@@ -1,3 +1,4 @@
+import { idInSource } from '../backup/snapshot-id.ts';
 import { digestOf } from '../digest.ts';
 import type {
   BootstrapPlan,
@@ -66,6 +67,8 @@ export interface RestoreProgress {
   readonly hasFetched: boolean;
   /** The operator's request. */
   readonly order: OperatorRestoreRequest | null;
+  /** True if this node has decided to restore the source of `--restore-from`. */
+  readonly isCopy?: boolean;
 }
 
 export function planStep(facts: PlanFacts): PlanStep {
@@ -194,6 +197,16 @@ function proposalsNaming({ peers, identity }: PlanFacts): readonly Peer[] {
 
 function stepForProposal(facts: PlanFacts, coordinator: Peer): PlanStep {
   const proposal = coordinator.plan?.proposal;
+  // S33: a node whose own backup store has a snapshot never takes another cluster's data instead.
+  const proposesCopy = idInSource(proposal?.snapshot?.id ?? '') !== null;
+  if (proposesCopy !== (facts.restore?.isCopy === true)) {
+    return {
+      kind: 'wait',
+      reason:
+        `${coordinator.name} proposes to start from other data than this node would. All nodes ` +
+        'need the same --snapshot-backup-url and --restore-from',
+    };
+  }
   if ((proposal?.snapshot !== undefined) !== (facts.restore !== null)) {
     return {
       kind: 'wait',

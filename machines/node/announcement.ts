@@ -7,6 +7,7 @@ import { descentOf, lineageOfNode } from '../lifecycle/ancestry.ts';
 import { memberHashesOf } from '../lifecycle/duplicate-disk.ts';
 import { dataClaim } from '../lifecycle/lifecycle-facts.ts';
 import { proposalOf } from '../lifecycle/plan.ts';
+import { sourceMarkOf } from '../lifecycle/restore-from.ts';
 import { crashLoopCount, recentCrashes } from '../local-member/crashes.ts';
 import { logFor, secondDiskSeen } from '../local-member/local-raft-log.ts';
 import { ownStatus, quorumIsHeld } from '../local-member/status.ts';
@@ -67,6 +68,7 @@ export function announcementOf(snapshot: Announced): Announcement {
     ...(identity.withstood === undefined ? {} : { withstands: true }),
     ...announcedSettings(snapshot.context),
     ...storeOf(snapshot),
+    ...sourceOf(snapshot.context),
     ...(settings.machine === undefined ? {} : { machine: settings.machine }),
     ...(settings.machineIsUnknown ? { machineIsUnknown: true } : {}),
     ...(settings.zone === undefined ? {} : { zone: settings.zone }),
@@ -114,6 +116,12 @@ function storeOf(snapshot: Announced): Pick<Peer, 'storeUrl' | 'storeIsEmpty' | 
     ...(store === 'empty' ? { storeIsEmpty: true } : {}),
     ...(storeContent === null ? {} : { storeContent }),
   };
+}
+
+/** Omitted when a plan needs the space in the gossip metadata. */
+function sourceOf({ settings, data, identity }: NodeContext): Pick<Peer, 'sourceMark'> {
+  const sourceMark = sourceMarkOf(settings.restoreFrom);
+  return sourceMark && data.kind === 'none' && identity.plan === null ? { sourceMark } : {};
 }
 
 function voteOf({ identity }: NodeContext): PlanVote | null {

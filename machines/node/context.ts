@@ -28,6 +28,7 @@ export const supervisorContext = defineContext({
     storePoint: null,
     storeOrigin: null,
     storeContent: null,
+    restoreSource: undefined,
     storesDiffer: false,
     membersMissed: null,
     indexWhenMissed: null,

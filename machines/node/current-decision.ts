@@ -35,6 +35,8 @@ function lifecycleFacts(context: SupervisorContext): LifecycleFacts {
     storesDiffer: context.storesDiffer,
     storeUrl: context.settings.snapshots?.url ?? null,
     origin: context.storeOrigin,
+    restoreFrom: context.settings.restoreFrom,
+    restoreSource: context.restoreSource,
   };
 }
 

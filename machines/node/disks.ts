@@ -120,8 +120,12 @@ export function forgetDiskCheck(_: SupervisorContext): SupervisorUpdate {
 }
 
 /** A node that has data restarts from it, and never reads the backup store (S9). */
-export function storeIsNeeded({ data, store }: Pick<NodeContext, 'data' | 'store'>): boolean {
-  return data.kind !== 'readable' && store !== 'none';
+export function storeIsNeeded({
+  data,
+  store,
+  settings,
+}: Pick<NodeContext, 'data' | 'store' | 'settings'>): boolean {
+  return data.kind !== 'readable' && (store !== 'none' || settings.restoreFrom !== undefined);
 }
 
 export function storeNeedChanges(context: SupervisorContext, hostCheck: HostCheck): boolean {
@@ -141,6 +145,7 @@ export function recordBackupStore(
   return {
     ...read,
     storePoint: point,
+    restoreSource: more.restoreSource,
     storesDiffer: false,
     ...(areAlive && { membersPresumedLost: null }),
     ...(commands && { commandsSeen: commands.map(({ key }) => key) }),
@@ -158,6 +163,7 @@ export function forgetClusterAndStore({ store }: SupervisorContext): SupervisorU
     storePoint: null,
     storeOrigin: null,
     storeContent: null,
+    restoreSource: undefined,
   };
 }
 

@@ -1,4 +1,9 @@
-import type { OfferedPoint, SnapshotOrigin, StoreFact } from '../backup/snapshot-facts.ts';
+import type {
+  OfferedPoint,
+  RestoreSourceReading,
+  SnapshotOrigin,
+  StoreFact,
+} from '../backup/snapshot-facts.ts';
 import type { OwnData } from '../disk-facts.ts';
 import type {
   ClusterAnswer,
@@ -38,6 +43,8 @@ export interface SupervisorFacts {
   readonly storeOrigin: SnapshotOrigin | null;
   /** A digest of the backup store's listing, or null if it is unknown. */
   readonly storeContent: string | null;
+  /** Undefined until the source of `--restore-from` has been read. */
+  readonly restoreSource: RestoreSourceReading | undefined;
   /** As in `LifecycleFacts`. */
   readonly storesDiffer: boolean;
   /** The names of the missing members that a restore waits for. A change restarts the wait. */

@@ -50,12 +50,14 @@ export function recordRestoreFailure(
   { store }: SupervisorContext,
   fault: ErrorInfo,
 ): SupervisorUpdate {
+  const unknownStore = fault.code === 'E2D_RESTORE_SOURCE' ? 'unread' : 'unreadable';
   return {
     fault,
     ...(fault.code === 'E2D_DATA_AT_STAKE' && { membersPresumedLost: null }),
-    store: store === 'none' ? 'none' : 'unreadable',
+    store: store === 'none' ? 'none' : unknownStore,
     storeSentence: fault.message,
     storePoint: null,
+    restoreSource: undefined,
   };
 }
 

@@ -39,6 +39,8 @@ export interface NodeSettings extends MachinePlacement {
   readonly restorePolicy: 'auto' | 'manual';
   /** Null if no backup store is configured. */
   readonly snapshots: SnapshotSettings | null;
+  /** What a new cluster starts from, instead of being empty. */
+  readonly restoreFrom?: RestoreFrom;
   /** The client URLs of the cluster that `e2d backup` backs up. Absent for a node. */
   readonly sourceEndpoints?: readonly string[];
   /** The service through which Kubernetes clients find the cluster, if any. */
@@ -50,6 +52,13 @@ export interface NodeSettings extends MachinePlacement {
   /** Random in [0, 1), for the jitter of back-offs. */
   readonly jitter: number;
   readonly e2dVersion: string;
+}
+
+export interface RestoreFrom {
+  /** The URL of a backup store or snapshot file, without secrets. */
+  readonly url: string;
+  /** The value of `--restore-point`. */
+  readonly point: string;
 }
 
 export interface SnapshotSettings {

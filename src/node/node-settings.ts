@@ -40,6 +40,12 @@ export function settingsOf(
     ...(config.etcd.binDir === null ? {} : { etcdIsPlaced: true }),
     restorePolicy: config.snapshots?.restorePolicy ?? 'auto',
     snapshots: config.snapshots && snapshotSettingsOf(config.snapshots),
+    ...(config.restoreFrom && {
+      restoreFrom: {
+        url: parseStoreUrl(config.restoreFrom.snapshots.url).place,
+        point: config.restoreFrom.point,
+      },
+    }),
     ...(config.kubernetesService && { kubernetesService: config.kubernetesService }),
     ...perStart,
     ...(config.zone === null ? {} : { zone: config.zone }),

@@ -72,6 +72,7 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
       revision: () => backup.revisionOf(endpoints.at(config.urls.clientAdvertise)),
       onProblem: throttledLogger((message) => log.warn({ rule: 'S19' }, message), clock),
     });
+  const source = await copySourceOf(config, selector);
   const onRunning = ({ record }: RunningEtcd) => {
     certificates?.noteStarted(record.authorities ?? null);
     snapshots?.startWatching();
@@ -82,7 +83,8 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
   const host = {
     ...disk,
     ...realEtcdHost({ ...shared, inspectDisk, onRunning, warnOnce: throttledLogger(warn, clock) }),
-    ...realRestoreHost({ ...shared, receipts, snapshots }),
+    ...realRestoreHost({ ...shared, receipts, snapshots, source }),
+    ...(source && { readRestoreSource: source.read.bind(source) }),
     snapshots,
     certificates,
     shutdown: snapshots
@@ -102,4 +104,12 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
     installing: () => selector.installing,
     restoreProgress: () => staging.progress,
   };
+}
+
+async function copySourceOf({ restoreFrom }: NodeConfig, selector: EtcdSelector) {
+  if (restoreFrom === undefined) return undefined;
+  const { CopySource } = await import('../cluster/restore/copy-source.ts');
+  return new CopySource(restoreFrom, {
+    etcdVersion: async (signal) => (await selector.get(signal)).version,
+  });
 }

@@ -3,6 +3,7 @@ import { docsShellBlocks } from '../support/printed-blocks.ts';
 import { readProjectFile } from './project-files.ts';
 
 const likePlainEtcd = 'test/integration/kubernetes/plain-etcd.test.ts does the same';
+const likeCopyTest = 'test/integration/cluster/restore/copy.test.ts does the same';
 
 /** The code blocks that no test runs verbatim, and why. */
 const exempt: Readonly<Record<string, string>> = {
@@ -12,6 +13,10 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/backup/kubeadm-and-k3s.md: Restore a deleted namespace': likePlainEtcd,
   'docs/backup/kubeadm-and-k3s.md: Roll back the whole cluster, 2': 'needs kubeadm',
   'docs/backup/kubeadm-and-k3s.md: Roll back the whole cluster, 3': 'needs k3s',
+  'docs/backup/replica.md: Check the replica': likeCopyTest,
+  'docs/backup/replica.md: Keep a second copy of the backups':
+    'test/integration/cluster/restore/copy.test.ts runs it',
+  'docs/backup/replica.md: Restore from the replica': likeCopyTest,
   'docs/backup/stores.md: Hidden backups': 'needs the AWS CLI',
   'docs/backup/stores.md: Hidden backups, 2': 'needs the AWS CLI',
   'docs/debugging/README.md: The web page':
@@ -27,7 +32,8 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/development/testing.md: CI': 'runs the tests',
   'docs/development/testing.md: Kubernetes': 'runs the tests',
   'docs/development/testing.md: Testing': 'runs the tests',
-  "docs/helm.md: Move from Bitnami's chart": 'test/pods/chart-disasters.test.ts does the same',
+  "docs/helm.md: Move from Bitnami's chart":
+    'needs a kubelet; test/integration/cluster/restore/copy.test.ts starts from a file that arrives late',
   'docs/helm.md: Resize and upgrade': 'test/pods/chart.test.ts does the same',
   'docs/helm.md: Run commands in a pod': 'test/pods/chart-disasters.test.ts does the same',
   'docs/helm.md: Run etcd with Helm': 'test/pods/chart.test.ts does the same',
@@ -70,6 +76,7 @@ const exempt: Readonly<Record<string, string>> = {
     'needs a second disk; test/integration/lifecycle/late-disk.test.ts uses a bind mount',
   'docs/restore/README.md: Restore and point-in-time recovery':
     'test/integration/cluster/restore/moment.test.ts does the same',
+  'docs/restore/copy.md: Make a copy of a cluster': likeCopyTest,
   'docs/restore/kubernetes-objects.md: Read Kubernetes objects from a backup':
     'test/unit/cli/snapshot/backup-history.test.ts does the same',
   'docs/restore/kubernetes-rollback.md: Roll back Kubernetes':

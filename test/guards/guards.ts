@@ -16,6 +16,7 @@ import { orderGuards } from './order-guards.ts';
 import { peerGuards } from './peer-guards.ts';
 import { planGuards } from './plan-guards.ts';
 import { restartGuards } from './restart-guards.ts';
+import { restoreFromGuards } from './restore-from-guards.ts';
 import { restoreGuards } from './restore-guards.ts';
 import { secretGuards } from './secret-guards.ts';
 import { shutdownGuards } from './shutdown-guards.ts';
@@ -29,6 +30,7 @@ export const guards: readonly Guard[] = [
   ...orderGuards,
   ...restartGuards,
   ...restoreGuards,
+  ...restoreFromGuards,
   ...compactionGuards,
   ...membershipGuards,
   ...memoryGuards,

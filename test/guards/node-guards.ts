@@ -101,7 +101,7 @@ export const nodeGuards: readonly Guard[] = [
     guard: 'after a failed restore, the backup store counts as unreadable',
     prevents: 'A failed restore is mistaken for an empty backup store, or is retried indefinitely.',
     file: 'machines/node/restore-request.ts',
-    find: "store: store === 'none' ? 'none' : 'unreadable',",
+    find: "store: store === 'none' ? 'none' : unknownStore,",
     without: '',
     caughtBy: caughtBy('restore-from-snapshot: is entered, and a failure never becomes'),
   },

@@ -175,7 +175,7 @@ describe('the Helm chart with TLS, passwords, the gateway and encrypted backups'
     await expect(later.assertNothingLost()).rejects.toThrow('are lost');
   });
 
-  test('e2d reset and a snapshot file replace the data, as in a move from another chart', async () => {
+  test('e2d reset and a snapshot file replace the data', async () => {
     const { namespace } = release;
     await writer.stop();
     await namespace.exec('e2d-0', 'e2d', 'snapshot', 'save', '--output', '/tmp/snapshot.db');

@@ -1,5 +1,6 @@
 import { knownMachines } from '../../backup/snapshot-inputs.ts';
 import type { BootstrapPlan } from '../../facts.ts';
+import { decidedToCopy } from '../../lifecycle/restore-from.ts';
 import { ownLineages } from '../../node/identities.ts';
 import { fetchForCopy } from '../../rolling-restart/effect-inputs.ts';
 import { because, type EffectInput, reasonFromDecision } from '../../runtime/effect-input.ts';
@@ -51,7 +52,8 @@ export function choiceRequest(context: RestoreContext): EffectInput<'chooseSnaps
 }
 
 export function fetchRequest(context: RestoreContext): EffectInput<'fetchAhead'> {
-  return { lineages: ownLineages(context), ...reasonFromDecision(context) };
+  const source = decidedToCopy(context.decision) && ({ isCopy: true } as const);
+  return { lineages: ownLineages(context), ...source, ...reasonFromDecision(context) };
 }
 
 export function stageRequest(context: RestoreContext): EffectInput<'stageSnapshot'> {

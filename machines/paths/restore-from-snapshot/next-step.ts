@@ -1,5 +1,7 @@
 import { changeLogIsEnabled } from '../../backup/change-log.ts';
+import { idInSource } from '../../backup/snapshot-id.ts';
 import type { ErrorInfo, Peer } from '../../facts.ts';
+import { decidedToCopy } from '../../lifecycle/restore-from.ts';
 import { isBoundByRollback } from '../../lifecycle/rollback.ts';
 import { etcdIsNotRunning } from '../../local-member/status.ts';
 import { decidedTo } from '../../node/current-decision.ts';
@@ -8,8 +10,12 @@ import { nextPlanStep, planIsLaunched } from '../plan-steps.ts';
 import type { RestoreContext, RestoreUpdate } from './context.ts';
 
 export function chooseNextStep(context: RestoreContext): RestoreUpdate {
-  const { choice, hasFetched, order } = context;
-  const update = nextPlanStep(context, { choice, hasFetched, order });
+  const { hasFetched, order } = context;
+  const isCopy = decidedToCopy(context.decision);
+  // The cluster's own backup store may have got a snapshot since this node chose from the source.
+  const isFromSource = idInSource(context.choice?.id ?? '') !== null;
+  const choice = isFromSource === isCopy ? context.choice : null;
+  const update = nextPlanStep(context, { choice, hasFetched, order, isCopy });
   // The cluster keeps accepting writes while this node waits, so it needs a new final snapshot
   // (S2).
   return update.planStep.kind === 'wait' ? { ...update, securedPlan: null } : update;

@@ -121,6 +121,9 @@ async function decideConfig(
     origins,
     findings,
   );
+  const restoreFrom =
+    (origins.has('restore-from') || origins.has('restore-point')) &&
+    (await import('./restore-from.ts')).decideRestoreFrom(values, origins, context);
   reportUnreadableKeys(values, origins, { environment, findings });
   const { tls } = security;
   const listeners = await decideListeners({ values, origins, tls, environment }, findings);
@@ -146,6 +149,7 @@ async function decideConfig(
     http: httpOf(values),
     gossipKeyFile: gossipKeyFileOf(values, environment),
     snapshots,
+    ...(restoreFrom && { restoreFrom }),
     dataDir: paths.dataDir,
     walDir: walDirOf(values, environment),
     stateDir: paths.stateDir,

@@ -66,6 +66,8 @@ export interface NodeConfig {
   readonly gossipKeyFile: string | null;
   /** If null, no snapshots are taken or restored. */
   readonly snapshots: SnapshotConfig | null;
+  /** Absent without `--restore-from`. */
+  readonly restoreFrom?: RestoreFromConfig;
   /**
    * What happens to etcd when e2d stops gracefully: it stops too, keeps running, or leaves the
    * cluster and then stops.
@@ -233,6 +235,14 @@ export interface SnapshotConfig {
    */
   readonly controlStore: boolean;
   readonly store: StoreSettings;
+}
+
+/** The source from which a new cluster starts, instead of being empty. */
+export interface RestoreFromConfig {
+  /** Only its URL, its keys and its `store` apply. */
+  readonly snapshots: SnapshotConfig;
+  /** The value of `--restore-point`. */
+  readonly point: string;
 }
 
 /** The absolute path of a file with the CA's private key (PEM), a 32-byte key, or either. */

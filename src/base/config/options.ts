@@ -6,6 +6,12 @@ import type { Group, Option } from './option.ts';
 import { option } from './option.ts';
 import { snapshotOptions } from './snapshot-options.ts';
 
+const restorePoint = kinds.matching(
+  /^(latest|\d{1,15}|\d{4}-\d\d-\d\dT[\d:.]+(Z(-\S+)?|[+-]\d\d:\d\d))$/,
+  'latest, a revision, a time such as 2026-11-21T10:00:00Z, or a snapshot ID',
+  'POINT',
+);
+
 const nodeName = kinds.matching(
   /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/,
   'at most 63 letters, digits, dots, dashes and underscores, starting with a letter or digit',
@@ -301,6 +307,18 @@ export const options = {
   }),
 
   ...snapshotOptions,
+  'restore-from': option(
+    { ...kinds.file, allowed: 'a URL or a path', placeholder: 'SOURCE' },
+    {
+      group: 'Restore',
+      help: 'start a new cluster from this backup store URL or snapshot file, instead of empty',
+    },
+  ),
+  'restore-point': option(restorePoint, {
+    group: 'Restore',
+    help: 'point in --restore-from: a revision, a time or a snapshot ID',
+    default: 'latest',
+  }),
 
   config: option(kinds.file, {
     group: 'Config file',

@@ -7,7 +7,7 @@ import type { NodeConfig, SnapshotConfig } from './node-config.ts';
  * named but never read. Values of etcd's extra flags and the user part of URLs may be secrets.
  */
 export function redactedConfig(config: NodeConfig): Readonly<Record<string, unknown>> {
-  const { warnings: _, ...rest } = config;
+  const { warnings: _, restoreFrom, ...rest } = config;
   return {
     ...rest,
     etcd: {
@@ -16,6 +16,9 @@ export function redactedConfig(config: NodeConfig): Readonly<Record<string, unkn
       extraArgs: config.etcd.extraArgs.map(withoutValue),
     },
     snapshots: config.snapshots && redactedSnapshots(config.snapshots),
+    ...(restoreFrom && {
+      restoreFrom: { ...restoreFrom, snapshots: redactedSnapshots(restoreFrom.snapshots) },
+    }),
     discovery: {
       methods: config.discovery.methods.map(shownMethod),
       doToken: config.discovery.doToken && '***',

@@ -31,7 +31,7 @@ export function checkShadow(
  * Returns the configuration for observe mode, without anything that other nodes could rely on.
  * Its gossip label is one that an operator cannot give to a regular node.
  */
-export function asShadow(config: NodeConfig): NodeConfig {
+export function asShadow({ restoreFrom: _, ...config }: NodeConfig): NodeConfig {
   return {
     ...config,
     gossipLabel: `observes/${config.gossipLabel ?? ''}`,

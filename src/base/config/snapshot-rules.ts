@@ -31,6 +31,8 @@ export function checkSnapshots(
   for (const name of ineffective.names) {
     if (!origins.has(name)) continue;
     const isServiceOption = serviceOptions.some((one) => one === name);
+    const isForReading = isServiceOption || name === 'snapshot-decryption-key-file';
+    if (isForReading && origins.has('restore-from')) continue;
     if (values['snapshot-backup-url'] === undefined && !isServiceOption) {
       // An operator who sets snapshot options expects snapshots to be taken.
       findings.tolerated.push({

@@ -17,6 +17,8 @@ export interface S3Settings {
   /** The DigitalOcean key, used only for Spaces. */
   readonly spacesKey: AccessKey | null;
   readonly region: string | null;
+  /** The profile in the AWS config files to take credentials from, instead of all others. */
+  readonly profile?: string;
   /** The AWS KMS key for server-side encryption. If absent, the bucket's default applies. */
   readonly kmsKeyId?: string;
   /** A PEM file with an additional CA to trust for this service. */

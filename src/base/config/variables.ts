@@ -36,7 +36,9 @@ export function fromVariables(env: Environment, findings: MutableFindings): read
     if (suggestion === '') findings.warnings.push(`${message} and is ignored.`);
     else {
       const [problem, effect] = [`${message}.${suggestion}`, 'It is ignored.'];
-      const mayHideCluster = /BACKUP_URL|CLUSTER_SIZE|DATA_DIR|CONFIG/.test(suggestion);
+      const mayHideCluster = /BACKUP_URL|RESTORE_FROM|CLUSTER_SIZE|DATA_DIR|CONFIG/.test(
+        suggestion,
+      );
       findings.tolerated.push({
         option: variable,
         problem,

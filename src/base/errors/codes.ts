@@ -301,6 +301,11 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
     sentence: 'The restore is not possible in the current state of the node or cluster.',
     remedy: 'Nothing was changed. Run "e2d status" for details.',
   },
+  E2D_RESTORE_SOURCE: {
+    exit: 1,
+    sentence: 'The source of --restore-from cannot be restored.',
+    remedy: 'Fix the reported problem. The node waits, and keeps trying.',
+  },
   E2D_RESTORE_UNFINISHED: {
     exit: 1,
     sentence: 'The command stopped waiting before the restore finished.',

@@ -2,6 +2,7 @@ import type { Observable } from 'rxjs';
 import type {
   FollowedChanges,
   PruneResult,
+  RestoreSourceReading,
   RestoreTestResult,
   RestoreTestStatus,
   StoredChanges,
@@ -69,4 +70,6 @@ export interface ReadOnlySnapshotHost {
     SnapshotManager,
     'areMissed' | 'scheduledAtMs' | 'read' | 'followChanges' | 'openControl'
   > | null;
+  /** Checks the source of `--restore-from`, and never rejects for it. Absent without that flag. */
+  readonly readRestoreSource?: (signal: AbortSignal) => Promise<RestoreSourceReading>;
 }

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { catchError, distinctUntilChanged, map, merge, NEVER, type Observable, of } from 'rxjs';
-import type { FollowedChanges } from '../../../machines/backup/snapshot-facts.ts';
+import type { FollowedChanges, StoreReading } from '../../../machines/backup/snapshot-facts.ts';
 import type { NodeEvent } from '../../../machines/node/events.ts';
 import { abortable$, repeatProbe$ } from '../../adapters/etcd/probes/repeat-probe.ts';
 import type { Clock } from '../../base/clock/clock.ts';
@@ -29,12 +29,19 @@ function observeStore(
   { host, clock, scheduler }: NodeResources<ReadOnlySnapshotHost & HasShutdownHost>,
   lineages: readonly string[],
 ): Observable<NodeEvent> {
-  const { snapshots } = host;
-  if (snapshots === null) return NEVER;
+  const { snapshots, readRestoreSource } = host;
+  if (snapshots === null && readRestoreSource === undefined) return NEVER;
+  const readOwn = async (signal: AbortSignal): Promise<StoreReading> =>
+    snapshots === null
+      ? { fact: 'none', sentence: 'no backup store is configured' }
+      : withCleanShutdown(await snapshots.read(lineages, signal), host.shutdown, signal);
   const read = () =>
-    abortable$(async (signal) =>
-      withCleanShutdown(await snapshots.read(lineages, signal), host.shutdown, signal),
-    ).pipe(
+    abortable$(async (signal) => {
+      const own = await readOwn(signal);
+      return readRestoreSource && (own.fact === 'none' || own.fact === 'empty')
+        ? { ...own, restoreSource: await readRestoreSource(signal) }
+        : own;
+    }).pipe(
       catchError((error) =>
         of({ fact: 'unreadable', sentence: toErrorInfo(error).message } as const),
       ),

@@ -42,8 +42,12 @@ export function membershipEffects(resources: MembershipResources) {
       return null;
     },
     recordCluster: async ({ record, restored }, signal) => {
-      if (restored === null && resources.config.login?.isInitial) {
-        await (await import('../users/initial-auth.ts')).enableInitialAuth(resources, signal);
+      if (resources.config.login?.isInitial) {
+        await (await import('../users/initial-auth.ts')).enableInitialAuth(
+          resources,
+          restored,
+          signal,
+        );
       }
       if (restored === null) return recordCluster(resources, record, signal);
       await cancelRestoredDowngrade(localEtcd, { signal });

@@ -148,6 +148,7 @@ const announcementSchema = z
       .regex(/^\P{C}*$/u)
       .optional()
       .catch(undefined),
+    text.optional().catch(undefined),
   ])
   .rest(z.unknown());
 
@@ -281,9 +282,10 @@ function appendedFields(announcement: Announcement): readonly unknown[] {
     other.diskFreeBytes && Math.min(Math.floor(other.diskFreeBytes / 2 ** 20), 2 ** 32),
     salvage && [salvage.term, salvage.index, salvage.revision, salvage.isSuspect ? 1 : 0],
     other.fallback,
+    other.sourceMark,
   ];
   const fields = [parentLineage, fit, end, log?.revision, flagBits, storeUrl, ancestors, ...tail];
-  const empty = ['', '', 0, null, 0, '', '', '', '', '', '', '', '', '', '', '', 0, ''];
+  const empty = ['', '', 0, null, 0, '', '', '', '', '', '', '', '', '', '', '', 0, '', ''];
   const count = fields.findLastIndex((field) => field !== undefined) + 1;
   return fields.slice(0, count).map((field, at) => field ?? empty[at]);
 }
@@ -339,6 +341,7 @@ export function decodeAnnouncement(bytes: Uint8Array): Announcement | null {
     diskFreeMiB,
     salvage,
     fallback,
+    sourceMark,
   ] = tail;
   return {
     nodeId,
@@ -370,6 +373,7 @@ export function decodeAnnouncement(bytes: Uint8Array): Announcement | null {
     ...(diskFreeMiB === undefined ? {} : { diskFreeBytes: diskFreeMiB * 2 ** 20 }),
     ...(salvage ? { salvage: decodeSalvage(salvage) } : {}),
     ...(fallback ? { fallback } : {}),
+    ...(sourceMark ? { sourceMark } : {}),
     ...Object.fromEntries(
       flagFields.filter((_, bit) => (flagBits ?? 0) & (2 ** bit)).map((flag) => [flag, true]),
     ),

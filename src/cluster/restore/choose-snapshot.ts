@@ -59,7 +59,11 @@ export async function fetchAhead(
 }
 
 /** Builds a plan's database in the staging directory, and verifies it. */
-function admit(plan: RestorePlan, backup: BackupReader, deps: FetchDeps): Promise<ChosenSnapshot> {
+export function admit(
+  plan: RestorePlan,
+  backup: BackupReader,
+  deps: FetchDeps,
+): Promise<ChosenSnapshot> {
   const { staging, signal } = deps;
   const fetchAndOpen = async () => {
     const { sha256, warnings } = await fetchIntoStaging(deps, backup, plan);

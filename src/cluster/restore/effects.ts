@@ -20,7 +20,12 @@ export function restoreEffects(resources: RestoreResources) {
       request.order?.kind === 'rebuild'
         ? chooseRebuildSource(host, request, signal)
         : host.chooseSnapshot(request, signal),
-    fetchAhead: async ({ lineages }, signal) => ({ fit: await host.fetchAhead(lineages, signal) }),
+    fetchAhead: async ({ lineages, isCopy }, signal) => ({
+      fit: isCopy
+        ? (await host.chooseSnapshot({ order: null, lineages, foundFit: null, isCopy }, signal))
+            .choice.id
+        : await host.fetchAhead(lineages, signal),
+    }),
     stageSnapshot: async ({ plan }, signal) => {
       await host.stageSnapshot(plan, signal);
       return { planId: plan.id };

@@ -14,7 +14,7 @@ export interface ChosenSnapshot {
 
 export type SnapshotChoiceRequest = Pick<
   NodeEffects['chooseSnapshot']['input'],
-  'order' | 'lineages' | 'foundFit'
+  'order' | 'lineages' | 'foundFit' | 'isCopy'
 >;
 
 /** The steps of a restore, on a real or a simulated machine. */

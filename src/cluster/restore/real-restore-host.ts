@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { idInSource } from '../../../machines/backup/snapshot-id.ts';
 import type { DataOwner } from '../../../machines/disk-facts.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
 import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
@@ -12,6 +13,7 @@ import type { StoreManager } from '../backup/manager.ts';
 import { requireBackupStore } from '../backup/require-backup-store.ts';
 import type { DiskHost } from '../disk/host.ts';
 import type { EtcdSelector } from '../local-member/etcd-selector.ts';
+import type { CopySource } from './copy-source.ts';
 import type { ChosenSnapshot, RestoreHost, SnapshotChoiceRequest } from './host.ts';
 import type { Installed, ReceiptManager } from './receipt-manager.ts';
 import { refuseDataInPlace } from './refuse-existing-data.ts';
@@ -29,6 +31,8 @@ interface RestoreHostDeps {
   readonly staging: RestoreStaging;
   readonly receipts: ReceiptManager;
   readonly snapshots: StoreManager | null;
+  /** Absent without `--restore-from`. */
+  readonly source?: CopySource | undefined;
 }
 
 /** The part of the host that downloads, stages and installs a snapshot, and undoes a restore. */
@@ -69,7 +73,7 @@ export function realRestoreHost(deps: RestoreHostDeps) {
 
 async function choose(
   deps: RestoreHostDeps,
-  { order: restoreRequest, lineages, foundFit }: SnapshotChoiceRequest,
+  { order: restoreRequest, lineages, foundFit, isCopy }: SnapshotChoiceRequest,
   signal: AbortSignal,
 ): Promise<ChosenSnapshot> {
   const { config, clock, log, endpoints, chosen: etcd, disk, staging, receipts } = deps;
@@ -83,16 +87,18 @@ async function choose(
     return chooseOwnData({ ...local, memberId, binaries, revisionsSeen });
   }
   const { chooseForRequest } = await import('./version-copy.ts');
-  const choice = await chooseForRequest(restoreRequest, {
-    ...local,
-    ...(await requireBackupStore(deps).openForRestore(lineages, signal)),
-    memory: requireBackupStore(deps).memory,
-    clientUrl: config.urls.clientAdvertise,
-    endpoints,
-    foundFit,
-    etcd,
-    clock,
-  });
+  const choice = isCopy
+    ? await requireSource(deps).choose(local)
+    : await chooseForRequest(restoreRequest, {
+        ...local,
+        ...(await requireBackupStore(deps).openForRestore(lineages, signal)),
+        memory: requireBackupStore(deps).memory,
+        clientUrl: config.urls.clientAdvertise,
+        endpoints,
+        foundFit,
+        etcd,
+        clock,
+      });
   for (const message of choice.passedOver) log.warn({ rule: 'S4' }, message);
   receipts.warn(choice.passedOver);
   return choice;
@@ -109,7 +115,9 @@ async function stage(
   refuseDataInPlace(await disk.inspectData(), plan, config.dataDir);
   if (await staging.hasStaged(plan)) return;
   await cleanStaging(deps, plan);
-  if (!(await staging.hasContent(plan.snapshot?.sha256 ?? ''))) {
+  const { id = '', sha256 = '' } = plan.snapshot ?? {};
+  if (idInSource(id) !== null) await requireSource(deps).fetch(plan, { staging, signal });
+  else if (!(await staging.hasContent(sha256))) {
     const { fetchPlanned } = await import('./choose-snapshot.ts');
     await fetchPlanned(plan, {
       staging,
@@ -118,6 +126,13 @@ async function stage(
     });
   }
   await staging.stage({ plan, name, peerUrl }, { signal });
+}
+
+function requireSource({ source }: RestoreHostDeps): CopySource {
+  if (source !== undefined) return source;
+  throw new E2dError('This node agreed to a restore, but no longer has its --restore-from.', {
+    code: 'E2D_RESTORE_SOURCE',
+  });
 }
 
 /**

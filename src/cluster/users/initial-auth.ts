@@ -1,3 +1,5 @@
+import { idInSource } from '../../../machines/backup/snapshot-id.ts';
+import type { PinnedSnapshot } from '../../../machines/facts.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import { readIdentity } from '../../adapters/etcd/data-dir/identity-file.ts';
 import { readClusterRecord } from '../../adapters/etcd/e2d-keys/cluster-record.ts';
@@ -11,22 +13,32 @@ import { etcdCredentials } from '../certificates/tls.ts';
  * Enables authentication in a cluster that this node has just bootstrapped. Call it before the
  * cluster record is written: a missing record then means that the work may be unfinished (S18).
  * All founding nodes may do this at once. An adopted cluster has no plan, and is left alone (S32).
+ * A copy from `--restore-from` is a new cluster too, unless its source had authentication on.
  */
 export async function enableInitialAuth(
   { config, own }: { readonly config: NodeConfig; readonly own: EtcdEndpoint },
+  restored: PinnedSnapshot | null,
   signal: AbortSignal,
 ): Promise<void> {
   const { login, urls, stateDir } = config;
-  if (login === undefined || !(await readIdentity(stateDir))?.plan) return;
+  const isCopy = idInSource(restored?.id ?? '') !== null;
+  if (login === undefined || (restored !== null && !isCopy)) return;
+  const plan = (await readIdentity(stateDir))?.plan?.plan;
+  if (plan === undefined) return;
   const bounds = { signal, timeoutMs: 10_000 };
-  if ((await readClusterRecord(own, bounds)) !== null) return;
+  const record = await readClusterRecord(own, bounds);
+  // A copy starts with the record of its source.
+  if (isCopy ? record?.lineage === plan.id : record !== null) return;
   const { clusterId } = await own.status(bounds);
   const options = await etcdCredentials(config);
   const admin = openUserAdmin(urls.clientAdvertise, { ...options, clusterId });
   try {
+    if (isCopy && (await admin.isEnabled(bounds))) return;
     const passwordUser = { user: login.user, password: await readPassword(login.passwordFile) };
     const onStep = () => undefined;
     await ensureUsers({ admin, e2dUsers: [login.user], passwordUser, bounds, onStep });
+    // The source may have had this user with another password, which would lock e2d out.
+    if (isCopy) await admin.changePassword(login.user, passwordUser.password, bounds);
     await admin.enable(bounds);
   } finally {
     admin.close();

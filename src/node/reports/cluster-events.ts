@@ -1,4 +1,5 @@
 import {
+  idInSource,
   isOwnData,
   parseRestorePointName,
   parseSnapshotId,
@@ -16,6 +17,7 @@ import type {
 } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { isClaimOf } from '../../../machines/lifecycle/clean-shutdown.ts';
+import { decidedToCopy } from '../../../machines/lifecycle/restore-from.ts';
 import { ownStatus } from '../../../machines/local-member/status.ts';
 import { leftOnRequest } from '../../../machines/membership/size.ts';
 import { isListedAt, quorumOf, votersOf } from '../../../machines/quorum.ts';
@@ -283,6 +285,12 @@ function restoreEvents(): (step: Step) => readonly LogEvent[] {
     const lastRevision = cleanShutdownRevision(context);
     const snapshot = identity.plan?.plan.snapshot;
     if (event.type === 'xstate.done.actor.installSnapshot' && snapshot !== undefined) {
+      const copied = idInSource(snapshot.id);
+      if (copied !== null) {
+        const url = context.settings.restoreFrom?.url ?? '--restore-from';
+        const message = `creating the cluster from ${url} at revision ${snapshot.revision} (snapshot ${copied})`;
+        return [{ level: 'info', news: 'cluster.restored', rule: 'S4', sentence: message }];
+      }
       const takenAtMs = timeOfName(snapshot.id);
       const taken = takenAtMs === null ? '' : `, taken at ${utcSeconds(takenAtMs)}`;
       const isComplete = snapshot.replaces === undefined && snapshot.revision === lastRevision;
@@ -331,6 +339,7 @@ function describeReplayedChanges({ id, revision }: PinnedSnapshot): string {
  */
 function dataLossStep({ decision, data, order }: NodeContext): string | null {
   if (decision?.kind === 'act' && decision.path === 'restore-from-snapshot') {
+    if (decidedToCopy(decision)) return null;
     return discardsLiveData(order) ? null : 'It will be restored from the backup store';
   }
   const needsOperator = decision?.kind === 'ask' && ['S1', 'S4', 'S6'].includes(decision.rule);

@@ -48,7 +48,7 @@ import {
   snapshotReport,
   snapshotWarnings,
 } from '../../cluster/backup/reports/snapshot-status.ts';
-import { storeWarning } from '../../cluster/backup/reports/store-warning.ts';
+import { restoreFromWarning, storeWarning } from '../../cluster/backup/reports/store-warning.ts';
 import { controlWarning } from '../../cluster/control-files/control-log-events.ts';
 import { almostFullWarning, highUsageWarning } from '../../cluster/defrag/database-log-events.ts';
 import {
@@ -479,8 +479,8 @@ function minorWarnings(context: NodeContext, { lastErrorAgeMs }: StatusInputs): 
     context.fault === null || lastErrorAgeMs > failureShownForMs
       ? []
       : [`last failure, ${formatWholeSeconds(lastErrorAgeMs)} ago: ${context.fault.message}`];
-  const transient = [progress, olderPeersWarning(context)].filter((one) => one !== null);
-  return [...transient, ...foreignNodesWarning(context), ...fault];
+  const notes = [progress, olderPeersWarning(context), restoreFromWarning(context)];
+  return [...notes.filter((one) => one !== null), ...foreignNodesWarning(context), ...fault];
 }
 
 function localWarnings({ context }: NodeSnapshot, inputs: StatusInputs): readonly string[] {

@@ -1,5 +1,6 @@
 import { isBackupDamage } from '../../../machines/backup/defects.ts';
 import { liveDataFillsQuota, writesAreRefused } from '../../../machines/defrag/quota.ts';
+import { adviceOnSource } from '../../../machines/lifecycle/restore-from.ts';
 import { isBoundByRollback, rollbackPlanStep } from '../../../machines/lifecycle/rollback.ts';
 import { clusterIsForeign } from '../../../machines/local-member/status.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
@@ -104,6 +105,7 @@ const repairsByCode: Readonly<Record<string, string>> = {
 
 /** S28: retrying does not help if the backup is damaged or incomplete. */
 function backupRemedies({ fault, order }: NodeSnapshot['context']): Pick<WaitReport, 'remedies'> {
+  if (fault?.code === 'E2D_RESTORE_SOURCE') return adviceOnSource(fault.restorePoints?.[0]);
   if (fault === null || !isBackupDamage(fault.code) || order?.kind === 'goBack') return {};
   const args = order?.kind === 'rebuild' ? ['recover', '--source'] : ['restore'];
   const [point] = fault.restorePoints ?? [];

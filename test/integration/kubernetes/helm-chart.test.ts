@@ -61,7 +61,7 @@ function loadInPod(objects: readonly RenderedObject[]) {
   const secrets = ['tls/ca.crt', 'tls/tls.crt', 'tls/tls.key', 'auth/password'];
   const files = [
     ...Object.entries(data).map(([name, text]) => [`/config/${name}`, text]),
-    ...[...secrets, 'gossip/gossip.key', 'backup/backup.key'].map((one) => [
+    ...[...secrets, 'gossip/gossip.key', 'backup/backup.key', 'source/backup.key'].map((one) => [
       `/secrets/${one}`,
       'x',
     ]),
@@ -90,6 +90,34 @@ describe.skipIf(!hasHelm)('the Helm chart', () => {
       requiredSize: 3,
       urls: { peerAdvertise: `http://${firstHost}:2380` },
     });
+  });
+
+  test('starts a copy from a source with its own key and credentials', async () => {
+    const restoreFrom = {
+      url: 's3://production/e2d?region=eu-west-1&profile=reader',
+      point: 1_000_000_025,
+      encryptionKeySecret: 'production-keys',
+      awsProfilesSecret: 'production-reader',
+    };
+    const objects = renderChart({ restoreFrom, backup: { credentialsSecret: 'bucket' } });
+    expect(await loadInPod(objects)).toMatchObject({
+      snapshots: null,
+      restoreFrom: {
+        point: '1000000025',
+        snapshots: {
+          url: 's3://production/e2d',
+          readKeyFiles: [{ path: '/secrets/source/backup.key' }],
+          store: { s3: { region: 'eu-west-1', profile: 'reader' } },
+        },
+      },
+    });
+    expect(JSON.stringify(podOf(objects))).toMatch(
+      /secrets\/aws\/credentials.*production-reader.*production-keys/,
+    );
+    expect(podOf(renderChart({ restoreFrom: null }))).toEqual(podOf(renderChart()));
+    expect(() => renderChart({ restoreFrom: { point: 7 } })).toThrow('Set restoreFrom.url');
+    const same = { url: 's3://production/e2d' };
+    expect(() => renderChart({ restoreFrom: same, backup: same })).toThrow('its own backup.url');
   });
 
   test('gives e2d a valid configuration with every feature, and the same one each time', async () => {

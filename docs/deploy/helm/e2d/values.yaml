@@ -62,6 +62,18 @@ backup:
   # A Secret with backup.key. You cannot restore without this key, so keep a copy elsewhere.
   encryptionKeySecret: ""
 
+# Starts a new cluster from other data, instead of empty. It is only read, and can stay set.
+restoreFrom:
+  # Another cluster's backup store, or the path of a snapshot file in every pod.
+  url: ""
+  # A revision, a time or a snapshot ID. Empty means the latest.
+  point: ""
+  # A Secret with the source's backup.key.
+  encryptionKeySecret: ""
+  # A Secret with the AWS file "credentials", for a url with ?profile=NAME. Otherwise the source is
+  # read with backup.credentialsSecret, or the service account.
+  awsProfilesSecret: ""
+
 service:
   type: ClusterIP
   annotations: {}

@@ -1,3 +1,4 @@
+import { idInSource } from '../../../../machines/backup/snapshot-id.ts';
 import type { ClusterRecord, PinnedSnapshot } from '../../../../machines/facts.ts';
 import { ancestorsBefore } from '../../../../machines/lifecycle/ancestry.ts';
 import { settingsAfterRestore } from '../../../../machines/rolling-restart/next-settings.ts';
@@ -24,9 +25,13 @@ export async function writeRestoredRecord(
   options?: CallOptions,
 ): Promise<ClusterRecord> {
   const oldPair = await endpoint.get(clusterRecordKey, options);
-  const requests = requestsAfterRestore((await endpoint.get(requestsKey, options))?.value);
-  const oldRecord = oldPair && parseClusterRecord(oldPair);
-  if (oldRecord?.lineage === record.lineage) return oldRecord;
+  const oldRequests = await endpoint.get(requestsKey, options);
+  const stored = oldPair && parseClusterRecord(oldPair);
+  if (stored?.lineage === record.lineage) return stored;
+  // S33: a copy keeps only the etcd flags of its source. It continues none of its lineages.
+  const isCopy = idInSource(restored.id) !== null;
+  const oldRecord = isCopy ? null : stored;
+  const requests = isCopy ? [] : requestsAfterRestore(oldRequests?.value);
   const { id: snapshotId, sha256, revision, replaces, isOrdered, isByHand, leftBehind } = restored;
   const lineage = oldRecord?.lineage ?? replaces ?? null;
   const isDiscarded = isOrdered === true && replaces !== undefined;
@@ -49,7 +54,7 @@ export async function writeRestoredRecord(
     requiredSize: record.requiredSize,
     parent,
     ...withFormerSizes(record.requiredSize, oldRecord ?? {}),
-    ...settingsAfterRestore(oldRecord?.settings, restored.copy),
+    ...settingsAfterRestore(stored?.settings, restored.copy),
     ...(ancestors.length === 0 ? {} : { ancestors }),
   };
   const condition: Condition =

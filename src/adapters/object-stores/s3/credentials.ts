@@ -77,12 +77,21 @@ async function defaultProviderChain(): Promise<CredentialSource> {
   return fromNodeProviderChain();
 }
 
+/** Reads only this profile, so that no other credentials can stand in for it. */
+async function profileCredentials(profile: string, region: string): Promise<CredentialSource> {
+  const { fromIni } = await import('@aws-sdk/credential-providers');
+  return fromIni({ profile, ignoreCache: true, clientConfig: { region } });
+}
+
 /** Returns a static key if one is configured, and automatically renewed credentials otherwise. */
 export function credentialsOf(
   location: S3Location,
   settings: S3Settings,
   region: string,
 ): AccessKey | RenewingCredentials {
+  const { profile } = settings;
+  if (profile !== undefined)
+    return new RenewingCredentials(() => profileCredentials(profile, region));
   const key = (location.isSpaces ? settings.spacesKey : null) ?? settings.accessKey;
   if (key !== null) return key;
   const { roleSessionName } = settings;

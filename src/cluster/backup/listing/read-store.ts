@@ -2,7 +2,7 @@ import type { Candidates, SkippedSnapshot } from '../../../../machines/backup/ca
 import { candidatesOf } from '../../../../machines/backup/planner/latest.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../../../../machines/backup/snapshot-entry.ts';
 import type { StoreReading } from '../../../../machines/backup/snapshot-facts.ts';
-import { isOwnData } from '../../../../machines/backup/snapshot-id.ts';
+import { idInSource, isOwnData } from '../../../../machines/backup/snapshot-id.ts';
 import { revisionJump } from '../../../../machines/backup/stored-lineage.ts';
 import { digestOf } from '../../../../machines/digest.ts';
 import type { BootstrapPlan } from '../../../../machines/facts.ts';
@@ -15,6 +15,8 @@ import type { Listing } from './read-catalogue.ts';
 /** Returns what a machine records about a restore, or null if the plan used no backup store. */
 export function seenByRestore({ id: lineage, snapshot }: BootstrapPlan) {
   if (snapshot === undefined || isOwnData(snapshot.id)) return null;
+  // The cluster's own backup store never has the snapshot of `--restore-from`.
+  if (idInSource(snapshot.id) !== null) return null;
   const { id, isOrdered, jumps = 1 } = snapshot;
   const revision = snapshot.revision + jumps * revisionJump;
   return { id, lineage, revision, ...(isOrdered ? { isChosen: true as const } : {}) };

@@ -1,6 +1,15 @@
 import type { NodeContext } from '../../../../machines/context.ts';
 import { peersWithOtherStore } from '../../../../machines/lifecycle/lifecycle-facts.ts';
 
+/** Warns that a copy without a backup store of its own would return to its source's data. */
+export function restoreFromWarning({ settings }: NodeContext): string | null {
+  const { restoreFrom, snapshots } = settings;
+  return restoreFrom === undefined || snapshots !== null
+    ? null
+    : `this cluster has no backup store, so losing all disks would restore ${restoreFrom.url} ` +
+        'again, without the writes since. Set --snapshot-backup-url';
+}
+
 /**
  * Returns a warning if the nodes use different backup stores, or null. Each node would decide from
  * its own backup store, so they would never agree.

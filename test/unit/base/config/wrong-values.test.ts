@@ -221,6 +221,11 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
     ['500ms', /a duration from 1s/],
   ],
   'restore-policy': [['ask', /auto or manual/]],
+  'restore-from': [['a\u0007b', /a URL or a path/]],
+  'restore-point': [
+    ['10m', /latest, a revision, a time/],
+    ['2026-11-21T10:00:00', /latest, a revision, a time/],
+  ],
   'restore-presume-lost-after': [['soon', /duration|such as/]],
   's3-endpoint': [
     ['minio.example:9000', /begins with https:\/\/ or http:\/\//],

@@ -69,6 +69,16 @@ snapshot-backup-url: {{ quote . }}
 {{- if .Values.backup.encryptionKeySecret }}
 snapshot-encryption-key-file: /secrets/backup/backup.key
 {{- end }}
+{{- /* The section is missing if --reuse-values keeps the values of an earlier chart. */}}
+{{- with (.Values.restoreFrom).url }}
+restore-from: {{ quote . }}
+{{- end }}
+{{- with (.Values.restoreFrom).point }}
+restore-point: {{ include "e2d.text" . | quote }}
+{{- end }}
+{{- if (.Values.restoreFrom).encryptionKeySecret }}
+snapshot-decryption-key-file: /secrets/source/backup.key
+{{- end }}
 {{- end -}}
 
 {{/* The Secrets of `e2d.clientOptions`, by their directory in /secrets. */}}
@@ -88,5 +98,11 @@ gossip: {{ quote . }}
 {{- end }}
 {{- with .Values.backup.encryptionKeySecret }}
 backup: {{ quote . }}
+{{- end }}
+{{- with (.Values.restoreFrom).encryptionKeySecret }}
+source: {{ quote . }}
+{{- end }}
+{{- with (.Values.restoreFrom).awsProfilesSecret }}
+aws: {{ quote . }}
 {{- end }}
 {{- end -}}

@@ -58,6 +58,10 @@ spec:
         - name: STATE_DIRECTORY
           value: {{ ternary "/markers/e2d" "/data/markers" .Values.markerVolume.enabled }}
         {{- include "e2d.env" $options | trim | nindent 8 }}
+        {{- if (.Values.restoreFrom).awsProfilesSecret }}
+        - name: AWS_SHARED_CREDENTIALS_FILE
+          value: /secrets/aws/credentials
+        {{- end }}
         {{- with .Values.extraEnv }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

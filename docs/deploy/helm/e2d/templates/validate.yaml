@@ -10,7 +10,15 @@
 {{- if ne .Values.auth.enabled (not (empty .Values.auth.existingSecret)) -}}
 {{- fail "Set auth.enabled and auth.existingSecret together. The chart generates no password." -}}
 {{- end -}}
-{{- if and (or .Values.backup.encryptionKeySecret .Values.backup.credentialsSecret) (not .Values.backup.url) -}}
+{{- $source := .Values.restoreFrom | default dict -}}
+{{- if and (or $source.point $source.encryptionKeySecret $source.awsProfilesSecret) (not $source.url) -}}
+{{- fail "restoreFrom has no url, so the cluster would start empty. Set restoreFrom.url." -}}
+{{- end -}}
+{{- if and $source.url (eq $source.url .Values.backup.url) -}}
+{{- fail "restoreFrom.url is this release's own backup store. Give a copy its own backup.url." -}}
+{{- end -}}
+{{- $hasIdleCredentials := and .Values.backup.credentialsSecret (not $source.url) -}}
+{{- if and (or .Values.backup.encryptionKeySecret $hasIdleCredentials) (not .Values.backup.url) -}}
 {{- fail "A backup Secret is configured, but backups are off. Set backup.url." -}}
 {{- end -}}
 {{- if and .Values.prometheusRule.enabled (not .Values.podMonitor.enabled) -}}

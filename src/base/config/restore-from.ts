@@ -1,0 +1,127 @@
+import { resolve } from 'node:path';
+import { E2dError, textWithRemedy } from '../errors/e2d-error.ts';
+import type { HostEnvironment } from './host-environment.ts';
+import type { RestoreFromConfig, SnapshotConfig } from './node-config.ts';
+import type { OptionValues } from './options.ts';
+import type { MutableFindings } from './raw-values.ts';
+import { decideSnapshots } from './snapshot-config.ts';
+import { snapshotOptions } from './snapshot-options.ts';
+import type { StoreSettings } from './store-settings.ts';
+import { parseStoreUrl, type StoreLocation } from './store-url.ts';
+import { type Origins, optionLabel } from './values.ts';
+
+interface Context {
+  readonly environment: Pick<HostEnvironment, 'cwd'>;
+  readonly findings: MutableFindings;
+}
+
+/**
+ * Returns the source of `--restore-from`, or null if it is missing or wrong. Every mistake stops
+ * the start, because a node that ignored it would create an empty cluster (S7).
+ */
+export function decideRestoreFrom(
+  values: OptionValues,
+  origins: Origins,
+  { environment, findings: { problems } }: Context,
+): RestoreFromConfig | null {
+  const { 'restore-from': given, 'restore-point': point } = values;
+  const [label, pointLabel] = (['restore-from', 'restore-point'] as const).map((name) =>
+    optionLabel(name, origins),
+  );
+  if (!origins.has('restore-from') && point !== 'latest')
+    problems.push(`${pointLabel} also needs --restore-from.`);
+  if (isTime(point) && Number.isNaN(Date.parse(point)))
+    problems.push(`${pointLabel} ${point} is not a valid time.`);
+  if (given === undefined) return null;
+  try {
+    const snapshots = sourceConfig(given, values, environment.cwd);
+    if (snapshots === null) return null;
+    if (isSameStore(snapshots, decideSnapshots(values, environment), environment.cwd)) {
+      problems.push(
+        `${label} is this cluster's own backup store. Give a copy its own ` +
+          '--snapshot-backup-url. To restore a lost cluster, remove --restore-from.',
+      );
+    }
+    return { snapshots, point };
+  } catch (error) {
+    if (!(error instanceof E2dError)) throw error;
+    problems.push(`${label} cannot be used. ${textWithRemedy(error)}`);
+    return null;
+  }
+}
+
+/** Tells whether a value of `--restore-point` is a time. A snapshot ID only begins with one. */
+export function isTime(point: string): boolean {
+  return point.includes('T') && !point.includes('Z-');
+}
+
+function sourceConfig(given: string, values: OptionValues, cwd: string): SnapshotConfig | null {
+  const isUrl = /^[a-z0-9]+:\/\//i.test(given);
+  const [address = '', ...query] = isUrl ? given.split('?') : [fileUrlOf(resolve(cwd, given))];
+  const location = parseStoreUrl(address);
+  const url = location.kind === 'file' ? fileUrlOf(resolve(cwd, location.path)) : address;
+  const config = decideSnapshots({ ...values, 'snapshot-backup-url': url }, { cwd });
+  if (config === null) return null;
+  // The endpoint in a Spaces URL would otherwise lose to that of the cluster's own backup store.
+  const isSpaces = location.kind === 's3' && location.isSpaces;
+  let store = isSpaces ? withS3(config.store, { endpoint: null }) : config.store;
+  for (const parameter of new URLSearchParams(query.join('?'))) {
+    store = withParameter(store, parameter, location);
+  }
+  return { ...config, encryptionKeyFile: null, store };
+}
+
+function fileUrlOf(path: string): string {
+  return `file://${path.replace(/[%?#]/g, encodeURIComponent)}`;
+}
+
+/** Applies a parameter of the URL. Errors never quote it, because it may be a secret (S20). */
+function withParameter(
+  store: StoreSettings,
+  [name, value]: readonly [string, string],
+  { kind }: StoreLocation,
+): StoreSettings {
+  const checked = (option: 's3-region' | 's3-endpoint' | 'azure-account') => {
+    const { parse, allowed } = snapshotOptions[option].kind;
+    const parsed = value.includes('@') ? undefined : parse(value);
+    if (parsed !== undefined) return parsed;
+    throw new E2dError(`Its ${name} must be ${allowed}, without a user name.`, {
+      code: 'E2D_BAD_CONFIG',
+    });
+  };
+  if (kind === 's3' && name === 'region') return withS3(store, { region: checked('s3-region') });
+  if (kind === 's3' && name === 'endpoint')
+    return withS3(store, { endpoint: value === '' ? null : checked('s3-endpoint') });
+  if (kind === 's3' && name === 'profile' && /^[\w.+@-]{1,128}$/.test(value))
+    return withS3(store, { profile: value, accessKey: null, spacesKey: null });
+  if (kind === 'azblob' && name === 'account')
+    return { ...store, azureAccount: checked('azure-account') };
+  throw new E2dError('Its URL has an unknown or invalid parameter.', {
+    code: 'E2D_BAD_CONFIG',
+    remedy:
+      'S3 takes region, endpoint and profile, and Azure takes account. Never put a secret in ' +
+      'the URL.',
+  });
+}
+
+function withS3(store: StoreSettings, changed: Partial<StoreSettings['s3']>): StoreSettings {
+  return { ...store, s3: { ...store.s3, ...changed } };
+}
+
+/** Another name for the same place does no harm: the source is read only while that is empty. */
+function isSameStore(source: SnapshotConfig, own: SnapshotConfig | null, cwd: string): boolean {
+  const nameOf = ({ url, store }: SnapshotConfig) => {
+    const location = parseStoreUrl(url);
+    if (location.kind === 'file') return resolve(cwd, location.path);
+    const service =
+      location.kind === 's3' ? (location.endpoint ?? store.s3.endpoint) : store.azureAccount;
+    return `${location.place} ${service}`;
+  };
+  try {
+    return own !== null && nameOf(own) === nameOf(source);
+  } catch (error) {
+    // `checkSnapshots` reports an invalid --snapshot-backup-url.
+    if (error instanceof E2dError) return false;
+    throw error;
+  }
+}
