@@ -3,4 +3,5 @@
 export { StoreManager } from '../cluster/backup/manager.ts';
 export { realBackupHost } from '../cluster/backup/real-backup-host.ts';
 export { revisionOf } from '../cluster/backup/store-watch.ts';
+export { restorableUpTo } from '../cluster/shutdown/backup-end.ts';
 export { realShutdownHost } from '../cluster/shutdown/real-shutdown-host.ts';

@@ -20,7 +20,6 @@ import { ungossipedEtcdFile } from '../cluster/peers/peerless-etcds-file.ts';
 import { realRestoreHost } from '../cluster/restore/real-restore-host.ts';
 import { ReceiptManager } from '../cluster/restore/receipt-manager.ts';
 import { RestoreStaging } from '../cluster/restore/staging.ts';
-import { restorableUpTo } from '../cluster/shutdown/host.ts';
 import { readTlsListing, writeTlsListing } from '../cluster/tls-migration/listing-file.ts';
 import type { Host } from './host.ts';
 
@@ -45,21 +44,16 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
   const selector = new EtcdSelector(config, log);
   const binaries = (signal: AbortSignal, version?: string) => selector.get(signal, version);
   const warn = (message: string) => log.warn(message);
-  const disk = realDiskHost(config, {
-    ...deps,
-    chosen: selector,
-    markerLocation,
-    memory: logPosition,
-    wal,
-    inspectDisk,
-  });
+  const diskParts = { markerLocation, memory: logPosition, wal, inspectDisk };
+  const disk = realDiskHost(config, { ...deps, ...diskParts, chosen: selector });
   const onProgress = (message: string) => log.info(message);
   const staging = new RestoreStaging({ dataDir, clock, binaries, onProgress });
   const receipts = new ReceiptManager({
     stateDir,
     clock,
     onProblem: warn,
-    backedUpTo: async (lineage) => snapshots && restorableUpTo(() => snapshots.open(), lineage),
+    backedUpTo: async (lineage) =>
+      (snapshots && backup?.restorableUpTo(() => snapshots.open(), lineage)) ?? null,
   });
   const backup = config.snapshots && (await import('./backup-code.ts'));
   const snapshots: StoreManager | null =

@@ -10,13 +10,7 @@ import { requireBackupStore } from '../backup/require-backup-store.ts';
 import type { DiskHost } from '../disk/host.ts';
 import type { NodeResources } from '../shared/resources.ts';
 import { firstSnapshotOf } from './first-snapshot.ts';
-import {
-  type HasShutdownHost,
-  readBackupEnd,
-  type ShutdownHost,
-  type SnapshotBase,
-  type StoppedData,
-} from './host.ts';
+import type { HasShutdownHost, ShutdownHost, SnapshotBase, StoppedData } from './host.ts';
 
 export type FinishingHost = HasShutdownHost &
   Pick<DiskHost, 'readIdentity'> & {
@@ -137,7 +131,7 @@ async function continueLog(
 
 async function readEnd(finishing: Finishing) {
   const end = await within(listingTimeoutMs, finishing, async ({ host, request, signal }) =>
-    readBackupEnd(await host.open(signal), request.lineage, { signal }),
+    host.readBackupEnd(await host.open(signal), request.lineage, { signal }),
   );
   if (end?.isRestorable) finishing.onStored(end.revision);
   return end;

@@ -1,12 +1,9 @@
-import { type E2dEntry, snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
+import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { ClusterId } from '../../../machines/facts.ts';
 import type { StopReport } from '../../../machines/shutdown/facts.ts';
 import type { Bounds, ObjectStore } from '../../adapters/object-stores/object-store.ts';
-import { deadline } from '../../base/clock/deadline.ts';
-import { rejectOnAbort } from '../../base/clock/reject-on-abort.ts';
 import type { StoppedHistory } from '../backup/change-log/log-source.ts';
-import { anyEtcdVersion, BackupReader } from '../backup/listing/backup-reader.ts';
 import type { StoreView } from '../backup/open-snapshots.ts';
 import type { ShutdownLog } from './shutdown-log.ts';
 
@@ -32,6 +29,8 @@ export interface ShutdownHost {
   open(signal: AbortSignal): Promise<StoreView>;
   /** The host provides the log, so that a node without a backup store does not load its code. */
   openLog(objects: ObjectStore, lineage: string, bounds: Bounds): ShutdownLog;
+  /** Likewise for the restore planner. Returns null if the lineage has no snapshot. */
+  readBackupEnd(store: StoreView, lineage: string, bounds: Bounds): Promise<BackupEnd | null>;
   hasConditionalWrites(objects: ObjectStore, bounds: Bounds): Promise<boolean>;
   readStoppedData(): Promise<StoppedData>;
   readonly history: StoppedHistory;
@@ -48,38 +47,6 @@ export interface BackupEnd {
   readonly revision: number;
   /** False if a restore of that revision would be refused, or has failed its restore test. */
   readonly isRestorable: boolean;
-}
-
-/** Returns null if the lineage has no snapshot. */
-export async function readBackupEnd(
-  store: StoreView,
-  lineage: string,
-  bounds: Bounds,
-): Promise<BackupEnd | null> {
-  const backup = await BackupReader.open(store, bounds);
-  const [newest] = snapshotsByLineage(backup.listing.entries).get(lineage) ?? [];
-  if (newest === undefined) return null;
-  const requester = { lineages: [], etcdVersion: anyEtcdVersion };
-  const plan = await backup.plan({ kind: 'latest', from: newest.id }, requester);
-  const revision = Math.max(newest.record.revision, plan.revision ?? 0);
-  if (plan.kind === 'refusal') return { newest, revision, isRestorable: false };
-  const { entry, ranges } = plan;
-  const hasFailed = entry.kind === 'e2d' && entry.proof?.withoutChanges !== undefined;
-  return { newest, revision, isRestorable: !hasFailed || ranges.length === 0 };
-}
-
-/** A restored cluster does not wait long for the backup store (S19). */
-const receiptTimeoutMs = 4_000;
-
-/** Returns the last revision of a lineage, if it can be restored. Rejects if that takes long. */
-export async function restorableUpTo(
-  open: () => Promise<StoreView>,
-  lineage: string,
-): Promise<number | null> {
-  const signal = deadline(receiptTimeoutMs);
-  const reading = open().then((store) => readBackupEnd(store, lineage, { signal }));
-  const end = await Promise.race([reading, rejectOnAbort(signal)]);
-  return end?.isRestorable ? end.revision : null;
 }
 
 export interface HasShutdownHost {

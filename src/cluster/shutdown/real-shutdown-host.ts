@@ -18,6 +18,7 @@ import type { Clock } from '../../base/clock/clock.ts';
 import { expectedDatabaseBytes } from '../backup/formats/bolt.ts';
 import type { OpenSnapshots } from '../backup/open-snapshots.ts';
 import type { SnapshotSource } from '../backup/snapshots/snapshot-source.ts';
+import { readBackupEnd } from './backup-end.ts';
 import type { ShutdownHost, SnapshotBase, StoppedData } from './host.ts';
 import { saveStoppedDatabase } from './save-stopped-database.ts';
 import { ShutdownLog } from './shutdown-log.ts';
@@ -35,6 +36,7 @@ const sha256Bytes = 32;
 export function realShutdownHost(deps: ShutdownHostDeps): ShutdownHost {
   const { dataDir, open } = deps;
   return {
+    readBackupEnd,
     openLog: (objects, lineage, bounds) => new ShutdownLog(objects, lineage, bounds),
     hasConditionalWrites,
     open: async (signal) => {

@@ -5,8 +5,7 @@ import { E2dError } from '../../base/errors/e2d-error.ts';
 import { requireBackupStore } from '../backup/require-backup-store.ts';
 import type { NodeResources } from '../shared/resources.ts';
 import { acknowledgedRevisionOf, anyMemberServes } from './finish-backup.ts';
-import type { HasShutdownHost } from './host.ts';
-import { readBackupEnd, type ShutdownHost } from './host.ts';
+import type { HasShutdownHost, ShutdownHost } from './host.ts';
 
 type Effect<Name extends keyof NodeEffects> = (
   resources: Pick<NodeResources<HasShutdownHost>, 'host' | 'etcd' | 'endpoints'>,
@@ -57,7 +56,7 @@ export const recordShutdown: Effect<'recordShutdown'> = async (resources, { line
   const latest = await log.latest();
   const record = latest.claim === null ? shutdownRecordOf(await log.reportsOf(latest)) : null;
   if (record === null) return { revision: null };
-  const stored = await readBackupEnd(store, lineage, { signal });
+  const stored = await host.readBackupEnd(store, lineage, { signal });
   if (stored?.revision !== record.revision || !stored.isRestorable) return { revision: null };
   await log.addRecord(latest.number, record);
   return { revision: record.revision };

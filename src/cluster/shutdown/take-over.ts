@@ -7,8 +7,7 @@ import { E2dError } from '../../base/errors/e2d-error.ts';
 import { requireBackupStore } from '../backup/require-backup-store.ts';
 import { confirmAbsence } from '../restore/confirm-loss.ts';
 import type { NodeResources } from '../shared/resources.ts';
-import type { HasShutdownHost } from './host.ts';
-import { readBackupEnd, type ShutdownHost } from './host.ts';
+import type { HasShutdownHost, ShutdownHost } from './host.ts';
 
 const probeEveryMs = 1_000;
 
@@ -37,7 +36,7 @@ async function readCleanShutdown(
   const record = await log.recordOf(latest);
   if (record === null) return null;
   // An older e2d restarts the cluster without a claim, but its backups show that it ran.
-  const end = await readBackupEnd(store, lineage, { signal });
+  const end = await host.readBackupEnd(store, lineage, { signal });
   if (end?.revision !== record.revision || end.newest.record.raftIndex > record.raftIndex)
     return null;
   return { lineage, number, revision: record.revision, ...(claim && { claimedBy: claim.nodes }) };

@@ -1,4 +1,5 @@
 import type { StoreManager } from '../../../cluster/backup/manager.ts';
+import { readBackupEnd } from '../../../cluster/shutdown/backup-end.ts';
 import type { ShutdownHost } from '../../../cluster/shutdown/host.ts';
 import { saveStoppedDatabase } from '../../../cluster/shutdown/save-stopped-database.ts';
 import { ShutdownLog } from '../../../cluster/shutdown/shutdown-log.ts';
@@ -23,6 +24,7 @@ export function simulatedShutdownHost(e2dProcess: E2dProcess, manager: StoreMana
       await snapshots.catalogue.mark({ signal });
       return snapshots;
     },
+    readBackupEnd,
     openLog: (objects, lineage, bounds) => new ShutdownLog(objects, lineage, bounds),
     hasConditionalWrites: async () => e2dProcess.machine.world.store?.hasConditionalWrites === true,
     needsSnapshotAfter: async () => false,

@@ -2,6 +2,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { awsLifecycle } from '../../../../src/adapters/discovery/aws-lifecycle.ts';
 import { systemClock } from '../../../../src/base/clock/clock.ts';
 import { lifecycleHookActors } from '../../../../src/cluster/auto-scaling/actors.ts';
+import { readBackupEnd } from '../../../../src/cluster/shutdown/backup-end.ts';
 import { identity, member } from '../../../support/builders.ts';
 import { BackupFixture } from '../../../support/built-backup.ts';
 
@@ -15,6 +16,7 @@ function stoppedAt(revision: number, { hasHandedOver = false } = {}) {
     inspectData: async () => ({ data: { kind: 'readable' } }),
     snapshots: { storeChanges: async () => null },
     shutdown: {
+      readBackupEnd,
       readStoppedData: async () => ({ revision, loggedRevision: revision, memberIds: ['ma'] }),
       open: async () => store.view,
       saveStoppedData: upload,

@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { systemClock } from '../../../../src/base/clock/clock.ts';
+import { readBackupEnd } from '../../../../src/cluster/shutdown/backup-end.ts';
 import { finishBackup } from '../../../../src/cluster/shutdown/finish-backup.ts';
 import { BackupFixture } from '../../../support/built-backup.ts';
 
@@ -19,6 +20,7 @@ test.each([
   const shutdown = {
     readStoppedData: async () => data,
     open: () => wait(9_000).then(() => store.view),
+    readBackupEnd,
     saveStoppedData: () => wait(ms),
   };
   const host = { shutdown, snapshots: { storeChanges: () => wait(9_000) } };

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { systemClock } from '../../../../src/base/clock/clock.ts';
-import { readBackupEnd } from '../../../../src/cluster/shutdown/host.ts';
+import { readBackupEnd } from '../../../../src/cluster/shutdown/backup-end.ts';
 import { realShutdownHost } from '../../../../src/cluster/shutdown/real-shutdown-host.ts';
 import { BackupFixture } from '../../../support/built-backup.ts';
 import { load } from '../../base/config/machine.ts';

@@ -14,7 +14,7 @@ import { parseRestoreRequest } from '../../../../../src/cluster/backup/change-lo
 import { changesSince } from '../../../../../src/cluster/backup/key-history/changes-since.ts';
 import type { RestoreRequester } from '../../../../../src/cluster/backup/listing/backup-reader.ts';
 import { planRestoreTest } from '../../../../../src/cluster/restore/plan-restore-test.ts';
-import { readBackupEnd } from '../../../../../src/cluster/shutdown/host.ts';
+import { readBackupEnd } from '../../../../../src/cluster/shutdown/backup-end.ts';
 import { BackupFixture, second } from '../../../../support/built-backup.ts';
 import { buildEntry, buildRestoreTest } from '../listing/build-entries.ts';
 
