@@ -157,6 +157,8 @@ async function bundle() {
         rxjs: join(root, 'node_modules/rxjs/dist/esm/index.js'),
         // `debug` imports this if it is installed, but only dev tools depend on it.
         'supports-color': false,
+        // pino needs this only for transports in worker threads, which e2d does not use.
+        'thread-stream': false,
       },
     },
     transform: { define },
