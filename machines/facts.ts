@@ -140,6 +140,10 @@ export interface Peer {
    * Its cluster had quorum while a rival of the same origin was built, so it keeps serving (S15).
    */
   readonly withstands?: true;
+  /** Another cluster with the same gossip label runs at an address in its member list (S33). */
+  readonly listsOtherCluster?: true;
+  /** It reports not ready, because the other cluster of a split keeps the clients (S33). */
+  readonly yields?: true;
   /**
    * While the etcd settings are being changed: the hash of the settings that its etcd runs with.
    */

@@ -11,6 +11,10 @@ export function hashesHaveSameMember(a: string, b: string): boolean {
   return a.slice(0, 4) === b.slice(0, 4);
 }
 
+export function hashesHaveAddress(hashes: readonly string[], url: string): boolean {
+  return hashes.some((hash) => hash.slice(4) === memberHash('', url).slice(4));
+}
+
 /** Tells whether a peer's data may belong to this member. True if the peer announces no hashes. */
 export function mayBeMember({ memberMarks }: Pick<Peer, 'memberMarks'>, id: MemberId): boolean {
   const [ownHash] = memberMarks ?? [];

@@ -25,6 +25,13 @@ export interface StatusReport {
   readonly needsOperator?: boolean;
   /** Present on a spare, while every member of its cluster answers. */
   readonly isIdleSpare?: true;
+  /** Present while another cluster has this one's gossip label and a member's address (S33). */
+  readonly split?: {
+    readonly otherClusterId: string;
+    readonly otherNodes: readonly string[];
+    /** False if the other cluster keeps the clients. */
+    readonly staysReady: boolean;
+  };
   readonly etcd: EtcdReport;
   /** The disk of the data directory. Null if it cannot be measured; absent in earlier versions. */
   readonly diskSpace?: DiskSpaceReport | null;

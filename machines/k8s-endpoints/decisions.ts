@@ -1,5 +1,6 @@
 import { clusterView } from '../context.ts';
 import { ancestorsOf } from '../lifecycle/ancestry.ts';
+import { splitFacts, splitOf } from '../lifecycle/split.ts';
 import { rivalsAreAlive } from '../local-member/other-clusters.ts';
 import { isResponsibleNode } from '../local-member/status.ts';
 import { healthyVoters, votersOf } from '../quorum.ts';
@@ -10,7 +11,7 @@ import type { ClientEndpoint } from './facts.ts';
 export const endpointsContext = defineContext({
   publishes: { endpoints: null },
   privateFields: {},
-  reads: clusterView,
+  reads: [...clusterView, ...splitFacts],
 });
 
 type EndpointsContext = ContextOf<typeof endpointsContext>;
@@ -18,14 +19,15 @@ type EndpointsUpdate = UpdateOf<typeof endpointsContext>;
 
 /**
  * A Kubernetes service is configured, and this node is responsible for it. While a rival cluster
- * exists, no node updates the service, so that clients are not moved between the two.
+ * exists, no node updates the service, so that clients are not moved between the two. In a split,
+ * the cluster that stays ready does (S33).
  */
 export function endpointsAreOurs(context: EndpointsContext): boolean {
   const { settings, identity, observation } = context;
   const isEnabled = settings.kubernetesService !== undefined && identity.lineage !== null;
-  return (
-    isEnabled && observation !== null && !rivalsAreAlive(context) && isResponsibleNode(context)
-  );
+  if (!isEnabled || observation === null || !isResponsibleNode(context)) return false;
+  const split = splitOf(context);
+  return split === null ? !rivalsAreAlive(context) : !split.yields;
 }
 
 export function endpointsAreNotOurs(context: EndpointsContext): boolean {
@@ -62,10 +64,13 @@ export function forgetEndpoints(): EndpointsUpdate {
 
 export function endpointsRequest(context: EndpointsContext): EffectInput<'publishEndpoints'> {
   const { settings, identity, endpoints } = context;
+  // The service is also taken over from a cluster that has given up its clients (S33).
+  const yielding = splitOf(context)?.otherNodes.filter(({ yields }) => yields) ?? [];
+  const formerOwners = [...ancestorsOf(identity), ...yielding];
   return {
     service: settings.kubernetesService ?? { namespace: '', name: '' },
     lineage: identity.lineage ?? '',
-    ancestors: ancestorsOf(identity).map(({ lineage }) => lineage),
+    ancestors: formerOwners.flatMap(({ lineage }) => lineage ?? []),
     endpoints: endpoints ?? [],
     ...because('S24', 'clients need the current endpoints of the healthy members'),
   };

@@ -1,8 +1,15 @@
 import type { ClusterSummary, Peer } from '../facts.ts';
 import { joinWithAnd } from '../join-with-and.ts';
 import { isToLeave, leftOnRequest } from '../membership/size.ts';
-import { quorumOf, runsWithQuorum } from '../quorum.ts';
-import { abandonBackup, advise, resetNodes, runCommand, takeAction } from '../remedy.ts';
+import { isListedAt, quorumOf, runsWithQuorum } from '../quorum.ts';
+import {
+  type Advice,
+  abandonBackup,
+  advise,
+  resetNodes,
+  runCommand,
+  takeAction,
+} from '../remedy.ts';
 import { hazardWithMembers, versionConflictWithData } from '../versions/version-conflicts.ts';
 import { decideAdmission } from './admission.ts';
 import { waitForAllClusters, waitForOwnCluster } from './choose-cluster.ts';
@@ -57,6 +64,7 @@ import {
 import { askForOneSource, decideCopy } from './restore-from.ts';
 import { rollbackLacksQuorum } from './rollback.ts';
 import { askForOtherSize } from './size-mismatch.ts';
+import { describeSplit } from './split.ts';
 import { askForOneScheme, askForTrust, askForUser, certificateRemedy } from './tls-mismatch.ts';
 
 /** The lifecycle decision table. The first matching row wins. It is pure and always decides. */
@@ -95,6 +103,8 @@ function decideWithData(facts: LifecycleFacts): Decision {
   }
   const blocked = waitForSuccessor(facts) ?? askForeignData(facts) ?? waitForShutdownClaim(facts);
   if (blocked !== null) return blocked;
+  const split = askAboutSplit(facts);
+  if (split !== null) return split;
   if (answer.kind === 'answers') {
     const memberId = memberOfData(facts);
     const listed = answer.members.some(({ id }) => id === memberId);
@@ -109,7 +119,7 @@ function decideWithData(facts: LifecycleFacts): Decision {
       kind: 'wait',
       rule: 'S1',
       reason: 'etcd reports that its member was removed. Waiting for the cluster to confirm that',
-      ...(certificates && advise(certificates)),
+      ...(certificates ? advise(certificates) : adviceOnLostCluster(facts)),
       facts: cite(facts),
     };
   }
@@ -126,6 +136,31 @@ function decideWithData(facts: LifecycleFacts): Decision {
       facts: cite(facts),
     }
   );
+}
+
+/** S33: old volumes must not revive their cluster next to the one that has the clients. */
+function askAboutSplit(facts: LifecycleFacts): Decision | null {
+  const { split, answer } = facts;
+  if (!split?.blocksStart || answer.kind === 'answers') return null;
+  const { reason, ...advice } = describeSplit(split);
+  return {
+    kind: 'ask',
+    rule: 'S33',
+    reason: `etcd is not started, because ${reason}`,
+    ...advice,
+    facts: cite(facts, { clusterKnown: split.other.clusterId }),
+  };
+}
+
+/** S28: no confirmation comes if another cluster has taken the place of the remaining members. */
+function adviceOnLostCluster({ data, strangers = [] }: LifecycleFacts): Partial<Advice> {
+  const members = data.kind === 'readable' ? (data.members ?? []) : [];
+  const successor = strangers
+    .filter(runsWithQuorum)
+    .find(({ peerUrl }) => members.some((member) => isListedAt(member, peerUrl)));
+  if (successor === undefined) return {};
+  const when = `If it no longer exists, and this node should join ${successor.name}`;
+  return advise(takeAction('start-members', 'Start that cluster.'), resetNodes({ when }));
 }
 
 function restartReason({ data }: LifecycleFacts): string {

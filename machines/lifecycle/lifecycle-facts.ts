@@ -20,6 +20,7 @@ import type { RestoreFrom } from '../node/settings.ts';
 import { isSameScheme } from '../schemes.ts';
 import type { ShutdownCheck } from '../shutdown/facts.ts';
 import type { CitedFacts } from './decision.ts';
+import type { Split } from './split.ts';
 
 /** All inputs of the lifecycle decision. */
 export interface LifecycleFacts {
@@ -40,6 +41,10 @@ export interface LifecycleFacts {
   /** What the etcd endpoints of the other nodes reported. */
   readonly answer: ClusterAnswer;
   readonly peers: readonly Peer[];
+  /** Absent unless another cluster claims this one's gossip label and an address (S33). */
+  readonly split?: Split | undefined;
+  /** The nodes of unrelated clusters. */
+  readonly strangers?: readonly Peer[];
   /** The etcds at addresses where gossip sees no node. */
   readonly unheard: EtcdWithoutGossip;
   /** A message for each `--peer-discovery` source that has not returned the other nodes. */

@@ -1,3 +1,4 @@
+import { splitFacts } from '../lifecycle/split.ts';
 import { noSettingsHash } from '../rolling-restart/next-settings.ts';
 import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';
 
@@ -49,7 +50,7 @@ export const memberContext = defineContext({
     'identity',
     'peers',
     'answer',
-    'data',
+    ...splitFacts,
     'dataIsSeen',
     'pid',
     'adoptedPid',

@@ -2,6 +2,7 @@ import type { SourceReading } from '../backup-only/facts.ts';
 import type { NodeContext } from '../context.ts';
 import type { Member, MembersObservation } from '../facts.ts';
 import { isRollbackOrphaned } from '../lifecycle/rollback.ts';
+import { splitOf } from '../lifecycle/split.ts';
 import type { ChangeOutcome } from '../membership/effects.ts';
 import { updateSuspicions } from '../membership/suspicions.ts';
 import { message } from '../messages.ts';
@@ -117,7 +118,8 @@ export function recordObservation(
           atMs,
           ownMemberId: ownStatus(context)?.memberId ?? '',
           ...observation,
-          peers: context.peers,
+          // S33: removing the member would hide the split, and both clusters would be ready.
+          peers: [...context.peers, ...(splitOf(context)?.otherNodes ?? [])],
           raft: first && second && { first, second },
           maxGapMs: context.settings.observationGapMs,
         }),

@@ -8,6 +8,7 @@ import { memberHashesOf } from '../lifecycle/duplicate-disk.ts';
 import { dataClaim } from '../lifecycle/lifecycle-facts.ts';
 import { proposalOf } from '../lifecycle/plan.ts';
 import { sourceMarkOf } from '../lifecycle/restore-from.ts';
+import { splitOf } from '../lifecycle/split.ts';
 import { crashLoopCount, recentCrashes } from '../local-member/crashes.ts';
 import { logFor, secondDiskSeen } from '../local-member/local-raft-log.ts';
 import { ownStatus, quorumIsHeld } from '../local-member/status.ts';
@@ -32,6 +33,7 @@ export function announcementOf(snapshot: Announced): Announcement {
   const status = statusOf(snapshot);
   const { identity, settings, data, etcdVersion } = snapshot.context;
   const { parentLineage, kin, isHeir } = descentOf(identity);
+  const split = splitOf(snapshot.context);
   return {
     nodeId: identity.nodeId,
     name: identity.name,
@@ -66,6 +68,8 @@ export function announcementOf(snapshot: Announced): Announcement {
     ...(snapshot.context.removedByCluster ? { wasRemoved: true } : {}),
     ...(identity.mayBeCopy || hasStaleCopy(snapshot) ? { mayBeCopy: true } : {}),
     ...(identity.withstood === undefined ? {} : { withstands: true }),
+    ...(split?.isListedHere ? { listsOtherCluster: true } : {}),
+    ...(split?.yields ? { yields: true } : {}),
     ...announcedSettings(snapshot.context),
     ...storeOf(snapshot),
     ...sourceOf(snapshot.context),
@@ -84,7 +88,8 @@ export function announcementOf(snapshot: Announced): Announcement {
 
 /** True while live data fills the database, even during another attempt to free space. */
 export function needsOperator(snapshot: Announced): boolean {
-  return snapshot.hasTag('waitsForOperator') || liveDataFillsQuota(snapshot);
+  const isSplit = splitOf(snapshot.context) !== null;
+  return snapshot.hasTag('waitsForOperator') || liveDataFillsQuota(snapshot) || isSplit;
 }
 
 /** Omitted when a plan needs the space in the gossip metadata. */

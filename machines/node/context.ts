@@ -42,6 +42,7 @@ export const supervisorContext = defineContext({
     removedByCluster: false,
     peers: [],
     strangers: [],
+    servingStrangers: undefined,
     unheard: [],
     undiscovered: [],
     answer: { kind: 'silent' },

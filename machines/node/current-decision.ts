@@ -3,6 +3,7 @@ import { decide } from '../lifecycle/decide.ts';
 import type { LifecyclePath } from '../lifecycle/decision.ts';
 import type { LifecycleFacts } from '../lifecycle/lifecycle-facts.ts';
 import type { PlanStep } from '../lifecycle/plan.ts';
+import { splitOf } from '../lifecycle/split.ts';
 import type { SupervisorContext, SupervisorUpdate } from './context.ts';
 
 function lifecycleFacts(context: SupervisorContext): LifecycleFacts {
@@ -21,6 +22,8 @@ function lifecycleFacts(context: SupervisorContext): LifecycleFacts {
     removedByCluster,
     answer,
     peers,
+    split: splitOf(context) ?? undefined,
+    strangers: context.strangers,
     unheard: context.unheard,
     undiscovered: context.undiscovered,
     store,

@@ -24,7 +24,7 @@ export function recordPrepared(context: SupervisorContext, prepared: Prepared): 
     shutdownCheck: prepared.shutdownCheck,
     etcdVersion: prepared.etcdVersion,
     lastEtcdVersion: prepared.lastEtcdVersion,
-    ...recordPeers({ identity, data, answer: context.answer }, { peers, unheard, undiscovered }),
+    ...recordPeers({ ...context, identity, data }, { peers, unheard, undiscovered }),
     send: [message('node.prepared', prepared)],
   };
 }

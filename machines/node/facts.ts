@@ -71,6 +71,8 @@ export interface SupervisorFacts {
   readonly peers: readonly Peer[];
   /** Nodes of unrelated clusters in gossip. Decisions ignore them (S22). */
   readonly strangers: readonly Peer[];
+  /** Those clusters, if they have had quorum since gossip showed them. Only kept with a label. */
+  readonly servingStrangers: readonly ClusterId[] | undefined;
   /** The etcds at addresses where gossip sees no node. */
   readonly unheard: EtcdWithoutGossip;
   /** As in the event `gossip.changed`. */

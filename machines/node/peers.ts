@@ -5,13 +5,14 @@ import { withNewerDesiredState } from '../lifecycle/cluster-record.ts';
 import { affiliationOf, isForeignNode } from '../lifecycle/foreign-nodes.ts';
 import { lostMemberOf } from '../lifecycle/lifecycle-facts.ts';
 import { type Message, message } from '../messages.ts';
+import { runsWithQuorum } from '../quorum.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { SupervisorContext, SupervisorUpdate } from './context.ts';
 import type { NodeEvent } from './events.ts';
 
 /** Nodes of unrelated clusters are filtered out here, so that no other code has to (S22). */
 export function recordPeers(
-  { identity, answer, data }: Pick<NodeContext, 'identity' | 'answer' | 'data'>,
+  { identity, answer, data, settings, servingStrangers = [] }: SupervisorContext,
   seen: {
     readonly peers: readonly Peer[];
     readonly unheard?: EtcdWithoutGossip | undefined;
@@ -21,9 +22,18 @@ export function recordPeers(
   const own = affiliationOf({ identity, answer });
   const lost = lostMemberOf(data)?.clusterId;
   const isOther = (peer: Peer) => isForeignNode(peer, own) && peer.clusterId !== lost;
+  const strangers = seen.peers.filter(isOther);
+  const serving = strangers
+    .flatMap(({ clusterId }) => clusterId ?? [])
+    .filter(
+      (id) =>
+        servingStrangers.includes(id) ||
+        strangers.some((peer) => peer.clusterId === id && runsWithQuorum(peer)),
+    );
   return {
     peers: seen.peers.filter((peer) => !isOther(peer)),
-    strangers: seen.peers.filter(isOther),
+    strangers,
+    ...(settings.hasGossipLabel && { servingStrangers: [...new Set(serving)] }),
     unheard: seen.unheard ?? [],
     undiscovered: seen.undiscovered ?? [],
   };
@@ -37,9 +47,9 @@ export function withClusterFacts(
   const peers = [...context.peers, ...context.strangers].sort((a, b) =>
     a.nodeId < b.nodeId ? -1 : 1,
   );
-  const { identity, answer, data, unheard, undiscovered } = context;
+  const { unheard, undiscovered } = context;
   const seen = { peers, unheard, undiscovered };
-  const sorted = recordPeers({ identity, answer, data, ...update }, seen);
+  const sorted = recordPeers({ ...context, ...update }, seen);
   // New lists with the same peers would make every chart that reads them check its guards again.
   const isUnchanged =
     hasSamePeers(context.peers, sorted.peers) && hasSamePeers(context.strangers, sorted.strangers);

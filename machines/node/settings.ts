@@ -13,6 +13,8 @@ export interface NodeSettings extends MachinePlacement {
   readonly peerUrls?: readonly string[];
   readonly clientUrl: string;
   readonly requiredSize: number;
+  /** Every node in gossip then has this label, and claims to be of the same cluster (S33). */
+  readonly hasGossipLabel?: true;
   readonly policy: MembershipPolicy;
   /** The time that a learner must stay within the allowed lag before it is promoted. */
   readonly learnerSteadyMs: number;

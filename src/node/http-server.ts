@@ -52,7 +52,10 @@ interface Route {
 }
 
 const memberRoute: Route = {
-  answer: (report) => ({ isYes: isServingVoter(report), text: `etcd is ${report.etcd.state}\n` }),
+  answer: (report) => ({
+    isYes: isServingVoter(report),
+    text: `${report.split ? report.next : `etcd is ${report.etcd.state}`}\n`,
+  }),
   confirmed: 'answers',
   // A member that never reached its peers still answers, but a rolling update must stop at it.
   atFirst: 'has quorum',
@@ -104,10 +107,10 @@ function respondWhileWaiting(path: string, wait: E2dError): RouteResponse {
 
 /**
  * Returns true if the local member is a voter and is healthy now, whatever the last member list
- * says. A learner refuses most client requests.
+ * says. A learner refuses most client requests. Of two clusters in a split, only one counts (S33).
  */
-function isServingVoter({ etcd, members }: StatusReport): boolean {
-  if (etcd.state !== 'healthy') return false;
+function isServingVoter({ etcd, members, split }: StatusReport): boolean {
+  if (etcd.state !== 'healthy' || split?.staysReady === false) return false;
   return members.some(({ id, learner }) => !learner && id === etcd.memberId);
 }
 

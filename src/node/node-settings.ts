@@ -22,6 +22,7 @@ export function settingsOf(
     ...(config.tls?.migration ? { peerUrls: bothSchemesOf(config.urls.peerAdvertise) } : {}),
     clientUrl: config.urls.clientAdvertise,
     requiredSize: config.requiredSize,
+    ...(config.gossipLabel === null || config.observes ? {} : { hasGossipLabel: true }),
     policy: {
       healthCheckTimeoutMs: config.healthCheckTimeoutMs,
       learnerTimeoutMs: config.learnerTimeoutMs,

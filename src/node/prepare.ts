@@ -11,14 +11,15 @@ import {
   withoutNeedlessRestore,
   withoutStaleRollback,
 } from '../../machines/lifecycle/rollback.ts';
-import { desiredSizeOf } from '../../machines/membership/size.ts';
 import { beforeLaunch } from '../../machines/node/identities.ts';
 import type { Prepared } from '../../machines/node/prepared.ts';
 import { deadline } from '../base/clock/deadline.ts';
+import { pause } from '../base/clock/pause.ts';
 import { explainDiskError } from '../base/errors/disk-errors.ts';
-import { E2dError } from '../base/errors/e2d-error.ts';
+import { E2dError, textOf } from '../base/errors/e2d-error.ts';
 import type { FoundEtcd } from '../cluster/local-member/host.ts';
 import { currentGossipState } from '../cluster/peers/peerless-etcds.ts';
+import { isSingleNode } from '../cluster/peers/single-node.ts';
 import type { NodeResources } from '../cluster/shared/resources.ts';
 import type { Host } from './host.ts';
 
@@ -72,6 +73,7 @@ async function readMachine(resources: NodeResources<Host>, signal: AbortSignal):
   const isMoved = identity.movedFrom !== undefined && adoptedPid === null && !identity.mayBeCopy;
   if (isMoved && !(await host.hasLastEtcdEnded())) identity = { ...identity, mayBeCopy: true };
   if (identity !== saved) await host.writeIdentity(identity);
+  if (identity.clusterId !== null) await lookAround(resources, signal);
   // Check the data last: installing etcd may take minutes, and a disk may be mounted meanwhile.
   const { data, occupied } = await host.inspectData();
   const { outdatedFlags, startedWith, fallback } = resources.etcd ?? {};
@@ -147,12 +149,36 @@ async function finishUndoingRestore(host: Host, identity: Identity): Promise<Ide
   return owner === null ? identity : identityAfterUndo(identity, owner);
 }
 
-/** Starts gossip. A single-node cluster has no peers and needs none. */
+/** Starts gossip. A single-node cluster needs it only to notice a split, which needs a label. */
 async function meetPeers(resources: NodeResources<Host>, identity: Identity): Promise<void> {
-  if (resources.config.requiredSize === 1 && desiredSizeOf(identity) === 1) return;
-  const { host, ungossipedEtcds } = resources;
+  const { config, host, ungossipedEtcds } = resources;
+  if (isSingleNode(config, identity)) {
+    // Earlier releases did not need the port, so a failure to bind it must not keep etcd down.
+    if (config.gossipLabel !== null) {
+      resources.gossip = await resources.meetPeers(identity).catch((error: unknown) => {
+        resources.gossipWarnings = [`cannot detect a split (rule S33): ${textOf(error)}`];
+        return null;
+      });
+    }
+    return;
+  }
   for (const [url, etcd] of await host.ungossipedEtcds.read()) ungossipedEtcds.set(url, etcd);
   resources.gossip = await resources.meetPeers(identity);
+}
+
+const lookAroundMs = 5_000;
+const lookAroundEveryMs = 20;
+
+/**
+ * S33: gives gossip a moment to show another cluster with this label, before etcd is started or
+ * reported ready. Silence delays the start only briefly (S9).
+ */
+async function lookAround({ config, gossip, clock }: NodeResources<Host>, signal: AbortSignal) {
+  if (config.gossipLabel === null || gossip === null) return;
+  const untilMs = clock.nowMs() + lookAroundMs;
+  while (!gossip.hasLookedAround() && clock.nowMs() < untilMs) {
+    await pause(lookAroundEveryMs, clock, signal);
+  }
 }
 
 /**

@@ -260,6 +260,7 @@ function statusOf(
     host,
     ...others,
     resources.gossip,
+    { warnings: () => resources.gossipWarnings ?? [] },
   ];
   return statusReport(driver.snapshot, {
     processId: process.pid,
@@ -440,7 +441,7 @@ function acceptRestoreRequest(
 
 const refusedRemedy = 'Nothing was changed. Run "e2d status" to see what this node is doing.';
 
-/** Loaded lazily, because a single-node cluster needs no gossip. */
+/** Loaded lazily, because a single-node cluster without a label needs no gossip. */
 async function meetPeers(
   config: NodeConfig,
   identity: Identity,

@@ -21,6 +21,7 @@ import { restoreGuards } from './restore-guards.ts';
 import { secretGuards } from './secret-guards.ts';
 import { shutdownGuards } from './shutdown-guards.ts';
 import { sizeGuards } from './size-guards.ts';
+import { splitGuards } from './split-guards.ts';
 import { wiringGuards } from './wiring-guards.ts';
 
 /** All guards. Each is removed in turn to check that a test fails without it. */
@@ -47,6 +48,7 @@ export const guards: readonly Guard[] = [
   ...wiringGuards,
   ...adoptionGuards,
   ...backupOnlyGuards,
+  ...splitGuards,
 ];
 
 /** Rules that no code enforces yet, and why. */

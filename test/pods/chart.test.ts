@@ -1,4 +1,13 @@
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  onTestFinished,
+  test,
+} from 'vitest';
 import { ChartRelease, imageValues } from '../support/pods/chart-release.ts';
 import { CheckedWriter } from '../support/pods/checked-writer.ts';
 
@@ -118,4 +127,32 @@ describe('the Helm chart', () => {
     expect(await ids()).toEqual(members);
     expect((await release.pods()).filter(({ ip }) => before.includes(ip))).toEqual([]);
   });
+});
+
+test('S33: retained volumes do not serve next to a new cluster', async () => {
+  const release = await ChartRelease.create();
+  const { namespace } = release;
+  onTestFinished(() => namespace.delete());
+  await release.apply(await imageValues());
+  await release.isHealthy();
+  await namespace.helm('uninstall', 'e2d');
+  await namespace.kubectl('delete', 'pvc', 'data-e2d-0');
+  await release.apply({ replicaCount: 1 });
+  await release.isHealthy(1);
+  const { id } = (await release.status()).cluster;
+
+  await release.apply({ replicaCount: 3 });
+  const old = ['e2d-1', 'e2d-2'];
+  for (const pod of ['e2d-0', ...old]) {
+    const asks = async () => (await release.status(pod)).waitingFor?.rule === 'S33';
+    await namespace.waitUntil(`${pod} asks for an operator`, asks);
+  }
+  const ready = (await release.pods()).filter(({ isReady }) => isReady);
+  expect(ready.map(({ name }) => name)).toEqual(['e2d-0']);
+
+  for (const pod of old) await namespace.exec(pod, 'e2d-container', 'stop');
+  for (const pod of old) await release.confirm(pod, 'reset');
+  for (const pod of old) await namespace.exec(pod, 'e2d-container', 'start');
+  await release.isHealthy();
+  expect((await release.status('e2d-2')).cluster.id).toBe(id);
 });

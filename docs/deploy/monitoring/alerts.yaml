@@ -24,6 +24,11 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations: { summary: "The node on {{ $labels.instance }} needs an operator. Run \"e2d status\" there for the reason." }
+      - alert: E2dClusterSplit
+        expr: max by (job, cluster) (e2d_split) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "Two clusters have the same gossip label and share an address. Run \"e2d status\", and choose one." }
       - alert: E2dDatabaseFull
         expr: max by (job, cluster) (e2d_etcd_alarm{alarm="nospace"}) == 1
         for: 1m

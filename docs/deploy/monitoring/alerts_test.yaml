@@ -276,6 +276,18 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, cluster: c1 }
             exp_annotations: { summary: "No backup has ever passed a restore test." }
+  - name: E2dClusterSplit
+    interval: 1m
+    input_series:
+      - { series: "e2d_split{job=\"etcd\",cluster=\"c1\",instance=\"n1\"}", values: "1x10" }
+      - { series: "e2d_split{job=\"etcd\",cluster=\"c1\",instance=\"n2\"}", values: "0x10" }
+      - { series: "e2d_split{job=\"etcd\",cluster=\"c2\",instance=\"n3\"}", values: "0x10" }
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: E2dClusterSplit
+        exp_alerts:
+          - exp_labels: { severity: critical, job: etcd, cluster: c1 }
+            exp_annotations: { summary: "Two clusters have the same gossip label and share an address. Run \"e2d status\", and choose one." }
   - name: E2dNeedsOperator, once for each affected machine
     interval: 1m
     input_series:
@@ -339,6 +351,7 @@ tests:
       - { eval_time: 1450m, alertname: E2dDown, exp_alerts: [] }
       - { eval_time: 1450m, alertname: E2dQuorumLost, exp_alerts: [] }
       - { eval_time: 1450m, alertname: E2dNeedsOperator, exp_alerts: [] }
+      - { eval_time: 1450m, alertname: E2dClusterSplit, exp_alerts: [] }
       - { eval_time: 1450m, alertname: E2dDatabaseFull, exp_alerts: [] }
       - { eval_time: 1450m, alertname: E2dDatabaseFills, exp_alerts: [] }
       - { eval_time: 1450m, alertname: E2dDataCorrupt, exp_alerts: [] }

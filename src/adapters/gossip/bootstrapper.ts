@@ -106,6 +106,11 @@ export class Bootstrapper {
     return this.#contacts.every(({ isOwn }) => isOwn);
   }
 
+  /** Returns true once the first attempt at every address has ended. */
+  hasTriedAll(): boolean {
+    return this.#contacts.every(({ attempts, failures }) => attempts !== null || failures > 0);
+  }
+
   /** Must be called when a node is lost, to resume the fast search for missing nodes. */
   memberLost(): void {
     for (const contact of this.#contacts) {

@@ -112,6 +112,11 @@ class GossipNode {
     return this.#components.bootstrapper.hasNoOtherSeeds();
   }
 
+  /** Returns true once every bootstrap and `seek` address has been tried. */
+  hasTriedAllSeeds(): boolean {
+    return this.#components.bootstrapper.hasTriedAll();
+  }
+
   /**
    * Announces that this node leaves. Resolves to true if that finished in time. Call `stop` next.
    */

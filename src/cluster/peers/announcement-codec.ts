@@ -42,6 +42,8 @@ const flagFields = [
   'claimsShutdown',
   'etcdCrashLoops',
   'hasNothingReadable',
+  'listsOtherCluster',
+  'yields',
 ] as const;
 const stages = ['acknowledged', 'committed', 'launched'] as const;
 

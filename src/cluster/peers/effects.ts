@@ -7,6 +7,7 @@ export function peerEffects(resources: NodeResources<PeersHost>) {
     ...gossipEffects(resources),
     meetPeers: async ({ identity }) => {
       resources.gossip ??= await trackPendingWork(resources, resources.meetPeers(identity));
+      resources.gossip.startSeeking();
       return null;
     },
   } satisfies Partial<Effects>;

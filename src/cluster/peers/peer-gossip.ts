@@ -68,6 +68,11 @@ interface PeerGossipOptions {
   /** The addresses (`host:port`) at which this node last saw its peers. */
   readonly known?: readonly string[];
   readonly log?: Pick<Log, 'error'> | null;
+  /**
+   * Contacts only nodes that it has met before. A single node must be found by a cluster that lists
+   * its address (S33), but must not join the gossip of one that it was copied from.
+   */
+  readonly listensOnly?: boolean;
 }
 
 /** e2d's view of the gossip pool: the other nodes, each with its announcement. */
@@ -89,8 +94,16 @@ export class PeerGossip implements NodeGossip {
   /** A status warning while this node's announcement is too long to send. */
   #tooLongWarning: string | null = null;
   #hasLeft = false;
+  #listensOnly: boolean;
+  #startDiscovery: (() => void) | null = null;
+  #hasPolled = false;
 
-  private constructor(name: string, gossip: Gossip, { known = [], log = null }: PeerGossipOptions) {
+  private constructor(
+    name: string,
+    gossip: Gossip,
+    { known = [], log = null, listensOnly = false }: PeerGossipOptions,
+  ) {
+    this.#listensOnly = listensOnly;
     this.name = name;
     this.#gossip = gossip;
     this.#savedAddresses = known;
@@ -153,23 +166,40 @@ export class PeerGossip implements NodeGossip {
     this.#seekAll();
   }
 
+  startSeeking(): void {
+    if (!this.#listensOnly) return;
+    this.#listensOnly = false;
+    this.#startDiscovery?.();
+    this.#seekAll();
+  }
+
+  hasLookedAround(): boolean {
+    const isDiscovered = this.#discovery === null || this.#hasPolled;
+    return this.peers().length > 0 || (isDiscovered && this.#gossip.hasTriedAllSeeds());
+  }
+
   #seekAll(): void {
     this.#gossip.seek([
       ...this.#savedAddresses,
       ...this.#seenAddresses,
-      ...this.#listed,
+      ...(this.#listensOnly ? [] : this.#listed),
       ...this.#discovered,
     ]);
   }
 
   /** Also looks for peers at the addresses from discovery, until gossip stops. */
   discover(options: Omit<DiscoveryDeps, 'isComplete' | 'onFound'>, requiredSize: number): void {
+    if (this.#listensOnly) {
+      this.#startDiscovery = () => this.discover(options, requiredSize);
+      return;
+    }
     this.#discovery = followDiscovery({
       ...options,
       isComplete: () =>
         this.peers().filter(({ liveness }) => liveness === 'alive').length >= requiredSize - 1,
       onFound: (addresses) => {
         this.#discovered = addresses;
+        this.#hasPolled = true;
         this.#seekAll();
         this.#discoveryPolls.next();
       },

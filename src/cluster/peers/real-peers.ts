@@ -11,6 +11,7 @@ import { E2dError } from '../../base/errors/e2d-error.ts';
 import type { Log } from '../../base/log/create-log.ts';
 import { persistKnownAddresses, readKnownAddresses } from './known-addresses.ts';
 import { PeerGossip, poolConfig } from './peer-gossip.ts';
+import { isSingleNode } from './single-node.ts';
 
 export interface RealPeersOptions {
   /** Undefined if gossip is not encrypted. */
@@ -29,7 +30,8 @@ export async function joinRealGossip(
   pool.problems$.subscribe(({ code, subject, message }) => log.warn({ code, subject }, message));
   const addressFile = { stateDir: config.stateDir, log };
   const known = await readKnownAddresses(addressFile);
-  const peers = await PeerGossip.start(identity.name, pool, { known, log }).catch((error) => {
+  const options = { known, log, listensOnly: isSingleNode(config, identity) };
+  const peers = await PeerGossip.start(identity.name, pool, options).catch((error) => {
     throw error instanceof GossipError ? gossipStartError(error) : error;
   });
   persistKnownAddresses(peers.addresses$(), addressFile);

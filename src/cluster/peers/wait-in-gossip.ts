@@ -1,7 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Identity } from '../../../machines/facts.ts';
-import { desiredSizeOf } from '../../../machines/membership/size.ts';
 import type { Announcement } from '../../../machines/node/announcement.ts';
 import { readIdentity } from '../../adapters/etcd/data-dir/identity-file.ts';
 import { inspectDataDir } from '../../adapters/etcd/data-dir/inspect-data-dir.ts';
@@ -12,6 +11,7 @@ import { explainDiskError, isDiskUnwritable } from '../../base/errors/disk-error
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import type { Log } from '../../base/log/create-log.ts';
 import type { GossipKeys } from './gossip-keys.ts';
+import { isSingleNode } from './single-node.ts';
 
 /** Temporary errors, which end once disk space is freed or all TLS files are replaced. */
 const transientCodes: ReadonlySet<string> = new Set([
@@ -105,7 +105,7 @@ async function joinGossipAsMember(
 ): Promise<GossipSession | null> {
   const identity = await readIdentity(config.stateDir).catch(() => null);
   const isMember = identity !== null && identity.memberId !== null && identity.plan === null;
-  if (!isMember || (config.requiredSize === 1 && desiredSizeOf(identity) === 1)) return null;
+  if (!isMember || isSingleNode(config, identity)) return null;
   const { data } = await inspectDataDir(config.dataDir);
   if (data.kind !== 'readable') return null;
   const keys = await openKeys(config);

@@ -20,6 +20,10 @@ export interface NodeGossip {
   peers(): readonly Peer[];
   peers$(): Observable<readonly Peer[]>;
   seek(addresses: readonly string[]): void;
+  /** Ends `listensOnly`: starts discovery, and contacts the addresses given to `seek`. */
+  startSeeking(): void;
+  /** Returns true once a peer is known, or every address has been tried. */
+  hasLookedAround(): boolean;
   announce(announcement: Announcement): void;
   warnings(): readonly string[];
   discoveryProblems(): readonly string[];

@@ -33,6 +33,7 @@ export const logEventMeanings = {
   'cluster.resumed': 'The maintenance pause has ended. e2d manages the cluster again.',
   'cluster.shutdown': 'A shutdown record was written, or could not be written or claimed.',
   'cluster.rival': 'Split brain: another cluster with the same origin is also accepting writes.',
+  'cluster.split': 'Two clusters have the same gossip label and share the address of a member.',
   'control.order':
     'Another tool left a request in the backup store, and e2d accepted or rejected it.',
   'control.held': "A request in the backup store's control files is waiting for an operator.",

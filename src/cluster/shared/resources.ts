@@ -79,6 +79,8 @@ export interface NodeResources<HostType = unknown> {
   gossip: NodeGossip | null;
   /** `gossip` as a stream. A single-node cluster has no gossip until it is asked to grow. */
   readonly gossip$: BehaviorSubject<NodeGossip | null>;
+  /** Says why a single node runs without gossip although it has a label. Only for status. */
+  gossipWarnings?: readonly string[];
   /** Why members did not answer their latest probe. Only status uses this. */
   memberFaults?: Readonly<Record<MemberId, ErrorInfo>>;
   /** The sum of the delays of our own event loop (S17). */

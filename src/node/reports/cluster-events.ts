@@ -49,6 +49,7 @@ import { memberEvents } from './member-events.ts';
 import { pauseEvents } from './pause.ts';
 import { recoveryEvents } from './recovery-events.ts';
 import { rivalWarning } from './rival-warning.ts';
+import { splitWait } from './split.ts';
 import { unremovedMemberWarning } from './unremoved-member-warning.ts';
 import { quorumFinding } from './verdicts.ts';
 import { plausiblePeersWithQuorum } from './witnesses.ts';
@@ -86,6 +87,7 @@ export function clusterEventReporter(): (step: Step) => readonly LogEvent[] {
     ),
     corruptionEvents(),
     warningEvents('cluster.rival', 'S15', rivalWarning),
+    warningEvents('cluster.split', 'S33', (context) => splitWait(context)?.sentence ?? null),
     warningEvents('store.other', 'S4', storeWarning),
     warningEvents('tls.obstacle', 'S10', tlsMigrationBlocker),
     tlsMigrationEvents(),

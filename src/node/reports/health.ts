@@ -18,7 +18,7 @@ export type Health = keyof typeof exitCodeOf;
 /** Warnings are left out on purpose: a new one must never change an exit code or a health route. */
 export type HealthInputs = Pick<
   StatusReport,
-  'cluster' | 'etcd' | 'members' | 'quorum' | 'waitingFor' | 'backupOnly' | 'verdicts'
+  'cluster' | 'etcd' | 'members' | 'quorum' | 'waitingFor' | 'backupOnly' | 'verdicts' | 'split'
 >;
 
 export function healthOf(report: HealthInputs): Health {
@@ -27,6 +27,7 @@ export function healthOf(report: HealthInputs): Health {
     etcd.alarms?.includes(alarm),
   );
   if (etcd.state !== 'healthy' || quorum.state !== 'held' || refusesWrites) return 'down';
+  if (report.split?.staysReady === false) return 'down';
   if (report.backupOnly !== undefined) {
     // The backup is all that `e2d backup` does.
     const state = report.verdicts?.backup?.state;

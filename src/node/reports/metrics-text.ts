@@ -135,6 +135,11 @@ function nodeGauges(report: StatusReport): readonly Gauge[] {
       'Whether an operator is needed, or could unblock the node.',
       report.needsOperator === undefined ? null : Number(report.needsOperator),
     ),
+    gauge(
+      'e2d_split',
+      'Whether another cluster has the same gossip label and shares the address of a member.',
+      Number(report.split !== undefined),
+    ),
     gauge('e2d_warnings', 'Number of warnings in the status of this node.', warnings.length),
   ];
 }

@@ -78,6 +78,7 @@ import { failsHandshake } from './health.ts';
 import { describeNextStep, isStuck, type NextStepInputs } from './next-step.ts';
 import { pauseReport } from './pause.ts';
 import { rivalWarning } from './rival-warning.ts';
+import { splitReport } from './split.ts';
 import { failedStartWait, type PreviousFailure, waitWithoutEvidence } from './unknown-waits.ts';
 import { ownQuorumVerdict, type VerdictInputs, verdictsOf } from './verdicts.ts';
 import { isWaitingForQuorum, waitingFor } from './waiting-for.ts';
@@ -157,6 +158,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
     decision: decision && { rule: decision.rule, reason: decision.reason },
     waitingFor: waiting,
     ...(isIdleSpare(context) && { isIdleSpare: true as const }),
+    ...splitReport(context),
     needsOperator: needsOperator(snapshot) || (waiting?.command ?? null) !== null,
     etcd,
     diskSpace: diskSpaceReport(context, inputs.diskFreeBytes ?? null),
@@ -279,7 +281,7 @@ function searchWarnings(
       `no peer responds at ${joinWithAnd(unreachable)}. This node's gossip address is ${address}`,
     ];
   }
-  return hasNoOtherSeeds && context.peers.length === 0
+  return hasNoOtherSeeds && context.peers.length === 0 && context.identity.requiredSize > 1
     ? [`no peers are configured or discovered, only this node (${address})`]
     : [];
 }

@@ -17,6 +17,7 @@ import type { WaitReport } from '../../../machines/status-report.ts';
 import { liveDataFullReport } from '../../cluster/defrag/database-log-events.ts';
 import { quorumWait } from './lost-quorum.ts';
 import { rivalWarning } from './rival-warning.ts';
+import { splitWait } from './split.ts';
 
 /** Returns what a node is waiting for, and the rule that requires it. Null if it is not waiting. */
 export function waitingFor(snapshot: NodeSnapshot): WaitReport | null {
@@ -46,7 +47,8 @@ function waitBeforeQuorum(snapshot: NodeSnapshot): WaitReport | null {
     restoreWait(snapshot) ??
     refusedChangeWait(snapshot) ??
     failedChangeWait(snapshot) ??
-    foreignEtcdWait(snapshot)
+    foreignEtcdWait(snapshot) ??
+    splitWait(snapshot.context)
   );
 }
 

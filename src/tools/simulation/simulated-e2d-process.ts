@@ -8,6 +8,7 @@ import { EtcdError } from '../../adapters/etcd/client/etcd-error.ts';
 import { createGossip } from '../../adapters/gossip/gossip.ts';
 import { pollUntilAborted } from '../../base/clock/polling.ts';
 import { PeerGossip, poolConfig } from '../../cluster/peers/peer-gossip.ts';
+import { isSingleNode } from '../../cluster/peers/single-node.ts';
 import type { DriverEntry } from '../../cluster/shared/effects.ts';
 import { toErrorInfo } from '../../cluster/shared/to-error-data.ts';
 import { activeNodeActors } from '../../node/actors.ts';
@@ -204,7 +205,7 @@ export class SimulatedE2dProcess implements E2dProcess {
     this.#transport = world.network.transport(gossipConfig.bind, this.time);
     const deps = { clock: this.time, random: random.fork(), transport: this.#transport };
     const pool = createGossip(gossipConfig, deps);
-    return PeerGossip.start(identity.name, pool);
+    return PeerGossip.start(identity.name, pool, { listensOnly: isSingleNode(config, identity) });
   }
 
   #publish({ endpoints }: PublishRequest, signal: AbortSignal): Promise<never> {

@@ -40,6 +40,16 @@ test('/settled passes on a member and on a spare, but not on a node with another
   expect(await statusCodes(stopped, paths)).toEqual([503, 503]);
 });
 
+test('S33: only one side of a split passes the checks that route clients', async () => {
+  const codesIf = (staysReady: boolean) =>
+    statusCodes({ leader: 'm1', split: { otherClusterId: 'c2', otherNodes: ['x'], staysReady } }, [
+      ...['/member', '/readyz', '/settled', '/leader'],
+      ...['/startupz', '/livez'],
+    ]);
+  expect(await codesIf(true)).toEqual([200, 200, 200, 200, 200, 200]);
+  expect(await codesIf(false)).toEqual([503, 503, 503, 503, 200, 200]);
+});
+
 test('/leader uses the local etcd’s view, not the cached member list', async () => {
   expect(await statusCodes({ leader: 'm1' }, ['/leader'])).toEqual([200]);
   const members = [{ ...own, leader: true }, other];

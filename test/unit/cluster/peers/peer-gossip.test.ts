@@ -100,3 +100,22 @@ test('nodes that forgot each other reconnect at their last known addresses', asy
   network.heal();
   await clock.runUntil(seeOthers(1), 60_000);
 });
+
+test('S33: a single node can be found, but looks for others only once it grows', async () => {
+  const clock = new VirtualClock();
+  const network = new GossipNetwork(clock);
+  const start = async (name: string, addr: string, listensOnly: boolean) => {
+    const bind = { addr, port: 7980 };
+    const pool = createGossip({ name, bind }, { clock, transport: network.transport(bind) });
+    const gossip = await PeerGossip.start(name, pool, { listensOnly });
+    onTestFinished(() => gossip.stop());
+    return gossip;
+  };
+  const single = await start('a', '10.0.0.1', true);
+  single.seek(['10.0.0.2:7980']);
+  expect(single.search().silent).toEqual([]);
+  expect(single.hasLookedAround()).toBe(true);
+  single.startSeeking();
+  expect(single.search().silent).toEqual(['10.0.0.2:7980']);
+  expect(single.hasLookedAround()).toBe(false);
+});
