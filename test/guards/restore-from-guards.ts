@@ -29,8 +29,8 @@ export const restoreFromGuards: readonly Guard[] = [
     caughtBy: caughtBy('S7: nodes with different sources create nothing'),
   },
   {
-    id: 'S4-plan-from-source',
-    rule: 'S4',
+    id: 'S33-plan-from-source',
+    rule: 'S33',
     guard: 'a node follows a plan only from the place that it would restore itself',
     prevents: 'A cluster with backups of its own is replaced by the data of its source.',
     file: 'machines/lifecycle/plan.ts',
@@ -39,8 +39,8 @@ export const restoreFromGuards: readonly Guard[] = [
     caughtBy: caughtBy('S33: a node follows a plan only from the place that it would restore'),
   },
   {
-    id: 'S6-read-only-source',
-    rule: 'S6',
+    id: 'S33-read-only-source',
+    rule: 'S33',
     guard: 'the source of a copy is opened without the means to write',
     prevents: 'A copy changes the backups of its original.',
     file: 'src/cluster/restore/copy-source.ts',
