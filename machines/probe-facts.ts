@@ -1,3 +1,4 @@
+import type { DueAliveRecords } from './backup/alive-records.ts';
 import type { ClusterDesiredState } from './desired-state.ts';
 import type { ClusterRecord, ErrorInfo, MemberStatus } from './facts.ts';
 import type { DataVerdict } from './membership/compare-data-hashes.ts';
@@ -20,6 +21,8 @@ export interface OwnProbe {
   readonly wrongPassword?: string;
   /** No new snapshot has reached the backup store for a long time, although there were writes. */
   readonly snapshotsAreMissed?: true;
+  /** The backup store shows another cluster, which has not been told that this one runs (S33). */
+  readonly aliveRecordsDue?: DueAliveRecords;
   /** When the snapshot schedule was last due. Absent if it has not been. */
   readonly scheduledAtMs?: number;
   /** Which members have different data. Present only once an alarm led to a comparison. */

@@ -47,7 +47,11 @@ const stateNames: readonly (readonly [publicName: string, state: string])[] = [
  * These run alongside any state of the supervisor. The public state has no place for them, so they
  * go by their own ids.
  */
-const unreportedStates = ['backup.duringOperation', 'auto-scaling.active'];
+const unreportedStates = [
+  'backup.duringOperation',
+  'backup.active.aliveRecords',
+  'auto-scaling.active',
+];
 
 const isUnreported = (id: string): boolean => unreportedStates.some((state) => isWithin(id, state));
 

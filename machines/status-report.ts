@@ -76,6 +76,10 @@ interface NodeReport {
   readonly nodeId: string;
   /** The gossip address that this node advertises. Absent if it does not gossip. */
   readonly address?: string;
+  /** The URL at which other members reach its etcd. Absent in reports of earlier versions. */
+  readonly peerUrl?: string;
+  /** Absent if it has none, and in reports of earlier versions. */
+  readonly gossipLabel?: string;
   /** The name of the current state, e.g. `running` or `joining.catchingUp`. */
   readonly state: string;
   /** The path that led here, e.g. `restart-existing`; null before one was chosen. */
@@ -336,6 +340,8 @@ export interface SnapshotReport {
   readonly storeReadMs?: number;
   /** The last revision in the change log at that time. Absent if no changes are stored. */
   readonly storedRevision?: number;
+  /** The lineages of other running clusters in this backup store (S33). Absent if none. */
+  readonly sharedWith?: readonly string[];
   /** Absent if this node does not write the change log. */
   readonly changes?: ChangesReport;
   /** Reported by every node. Absent in reports of earlier versions. */
@@ -398,7 +404,7 @@ export interface ChangesReport {
 /** The ages of the cluster's snapshots according to the backup store. Empty until it is read. */
 export type StoreAges = Pick<
   SnapshotReport,
-  'newestAgeMs' | 'provenAgeMs' | 'storeReadMs' | 'storedRevision'
+  'newestAgeMs' | 'provenAgeMs' | 'storeReadMs' | 'storedRevision' | 'sharedWith'
 >;
 
 export interface LastSnapshotReport {

@@ -4,8 +4,11 @@ import { noBackup } from './facts.ts';
 
 export const backupContext = defineContext({
   publishes: { backup: noBackup, changes: undefined },
-  privateFields: {},
-  reads: [...clusterView, 'observedAtMs', 'path', 'pid', 'adoptedPid'],
+  privateFields: {
+    /** The read of the backup store for which alive records were last attempted. */
+    aliveTriedAtMs: null as number | null,
+  },
+  reads: [...clusterView, 'observedAtMs', 'path', 'pid', 'adoptedPid', 'shutdownCheck'],
 });
 
 export type BackupContext = ContextOf<typeof backupContext>;

@@ -1,5 +1,7 @@
+import type { ClusterId } from '../facts.ts';
 import type { ClusterEndpoints } from '../membership/effects.ts';
 import { effect, observer } from '../runtime/declare.ts';
+import type { AliveRecord } from './alive-records.ts';
 import type {
   FinishedBackup,
   PruneResult,
@@ -58,6 +60,10 @@ export const backupActors = {
   proveSnapshot: effect<{ readonly snapshotId: string }, RestoreTestResult>(
     'Restores a snapshot into a scratch etcd, verifies its data, and measures the time.',
   ),
+  recordAlive: effect<
+    { readonly records: readonly AliveRecord[]; readonly clusterId: ClusterId | null },
+    null
+  >('Records in the backup store that this cluster is alive, after a read through its quorum.'),
 
   /** `isNeeded` is false on a node that has data, which never reads the backup store (S9). */
   observeStore: observer<{ readonly isNeeded: boolean; readonly lineages: readonly string[] }>(

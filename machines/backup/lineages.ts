@@ -1,4 +1,5 @@
 import { externalLineages } from './external-lineages.ts';
+import { haveOtherOwners } from './owners.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
 import { snapshotIdSuffix } from './snapshot-id.ts';
 import {
@@ -32,6 +33,8 @@ export type CurrentLineage =
 interface Lineage {
   readonly name: string;
   readonly parent: E2dEntry['record']['parent'];
+  /** True if its parent may have kept running: it was restored manually, or is a copy (S33). */
+  readonly isCopy?: boolean;
   /** The newest first. */
   readonly entries: readonly E2dEntry[];
 }
@@ -66,15 +69,43 @@ export function currentLineage(
 ): CurrentLineage {
   const lineages = lineagesOf(entries);
   if (lineages.size === 0) return withoutLineage(entries);
-  // Of the lineages that `e2d backup` wrote, only the last one is the end of a history.
-  const [, ...earlier] = externalLineages(entries).map(({ name }) => name);
-  const leaves =
-    known === null
-      ? leavesOf(lineages).filter((name) => !earlier.includes(name))
-      : [successorOf(lineages, known)];
+  const leaves = known === null ? lastLineages(entries) : [successorOf(lineages, known)];
   const [leaf = '', ...others] = leaves;
   if (others.length > 0) return { kind: 'ambiguous', leaves };
   return historyOf(entries, { lineages, leaf, isKnown: known === leaf });
+}
+
+/** Returns the last lineage of each cluster in the backup store. */
+export function lastLineages(entries: readonly SnapshotEntry[]): readonly string[] {
+  // Of the lineages that `e2d backup` wrote, only the last one is the end of a history.
+  const [, ...earlier] = externalLineages(entries).map(({ name }) => name);
+  return leavesOf(lineagesOf(entries)).filter((name) => !earlier.includes(name));
+}
+
+/** Returns the lineages that were restored from a lineage, or in its place. */
+export function childrenOf(entries: readonly SnapshotEntry[], name: string): readonly string[] {
+  return [...lineagesOf(entries).values()]
+    .filter(({ parent }) => parent?.lineage === name || parent?.replaces === name)
+    .map((child) => child.name);
+}
+
+/** Returns two ways to list a lineage and those before it, newest first. */
+export function ancestryIn(entries: readonly SnapshotEntry[]) {
+  const lineages = lineagesOf(entries);
+  return {
+    /** Follows the data, also from a copy to its original. */
+    pathOf: (name: string): readonly string[] => pathOf(lineages, name),
+    /** Follows the cluster through its own restores. */
+    livedBy(name: string): readonly string[] {
+      const lived = new Set([name]);
+      for (const later of lived) {
+        const { parent, isCopy } = lineages.get(later) ?? {};
+        const before = parent?.replaces ?? (isCopy ? null : parent?.lineage);
+        if (before) lived.add(before);
+      }
+      return [...lived];
+    },
+  };
 }
 
 function historyOf(
@@ -125,7 +156,7 @@ export function endedAncestorsOf(
     const child = lineages.get(later);
     const before = lineages.get(child?.parent?.replaces ?? child?.parent?.lineage ?? '');
     const [first, last] = [child?.entries.at(-1), before?.entries[0]];
-    if (!child?.parent || !before || !first || !last || child.parent.isByHand) break;
+    if (!child?.parent || !before || !first || !last || child.isCopy) break;
     const isReplaced = child.parent.replaces !== undefined || continuesLineage(child, before);
     // A lineage that an operator replaced may still run, for example behind a partition.
     if (isReplaced && takenAtMs(last) <= takenAtMs(first)) lived.add(before.name);
@@ -144,7 +175,7 @@ export function branchPointsOf(entries: readonly SnapshotEntry[], name: string):
   if (lineage === undefined) return [];
   return [...lineages.values()].flatMap((descendant) => {
     const { parent } = descendant;
-    if (parent?.lineage !== name || parent.isByHand) return [];
+    if (parent?.lineage !== name || descendant.isCopy) return [];
     return parent.replaces !== undefined || continuesLineage(descendant, lineage) ? [parent] : [];
   });
 }
@@ -170,12 +201,36 @@ export function takeoverPoints(entries: readonly SnapshotEntry[]): ReadonlyMap<E
 }
 
 function lineagesOf(entries: readonly SnapshotEntry[]): Lineages {
+  const byLineage = snapshotsByLineage(entries);
   return new Map(
-    [...snapshotsByLineage(entries)].map(([name, snapshots]) => [
-      name,
-      { name, parent: parentOf(snapshots, entries), entries: snapshots },
-    ]),
+    [...byLineage].map(([name, snapshots]) => {
+      const recorded = { name, parent: parentOf(snapshots, entries), entries: snapshots };
+      return [name, withCopyMarked(recorded, byLineage)];
+    }),
   );
+}
+
+/**
+ * S33: a lineage does not continue a cluster that has recorded since that it is alive. It replaces
+ * such a cluster only on the same machines, where that can only be an operator's decision.
+ */
+function withCopyMarked(
+  lineage: Lineage,
+  byLineage: ReadonlyMap<string, readonly E2dEntry[]>,
+): Lineage {
+  const { name, parent, entries } = lineage;
+  if (parent === null) return lineage;
+  const { replaces, ...origin } = parent;
+  const aliveAfter = (one?: string | null) => byLineage.get(one ?? '')?.[0]?.aliveAfter ?? [];
+  const replaced = byLineage.get(replaces ?? '') ?? [];
+  const isReplacedAlive = aliveAfter(replaces).includes(name);
+  // A copy that is refreshed from its original's backup stays a copy.
+  const isOriginAlive = aliveAfter(parent.lineage).some((one) => one === name || one === replaces);
+  return {
+    ...lineage,
+    parent: isReplacedAlive && haveOtherOwners(entries, replaced) ? origin : parent,
+    isCopy: parent.isByHand === true || isOriginAlive || isReplacedAlive,
+  };
 }
 
 /**
@@ -216,19 +271,17 @@ function leavesOf(lineages: Lineages): string[] {
 }
 
 /**
- * Tells whether a lineage may be the continuation of `before` after a restore. A manually restored
- * lineage never is, because it may run alongside the original cluster.
+ * Tells whether a lineage may be the continuation of `before` after a restore. A copy never is.
  */
-function continuesLineage({ parent }: Lineage, before: Lineage): boolean {
-  return (
-    parent?.lineage === before.name && !parent.isByHand && !continuedAfterRestore(before, parent)
-  );
+function continuesLineage({ parent, isCopy }: Lineage, before: Lineage): boolean {
+  return parent?.lineage === before.name && !isCopy && !continuedAfterRestore(before, parent);
 }
 
 /**
  * Tells whether a lineage continued after a child was restored from it, that is, whether it has
  * snapshots or changes newer than those that the child discarded. If so, it was copied (perhaps for
- * a drill) and not replaced, and its writes may be the real ones. This uses no clock.
+ * a drill) and not replaced, and its writes may be the real ones. This uses no clock. It covers
+ * the clusters that wrote no alive record: earlier releases, and those that were lost too soon.
  */
 function continuedAfterRestore({ entries }: Lineage, restoredFrom: Parent): boolean {
   const { leftBehind, ...point } = restoredFrom;

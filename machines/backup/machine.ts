@@ -1,5 +1,6 @@
 import { type Chart, supervised } from '../runtime/chart-setup.ts';
 import { withData } from '../runtime/params.ts';
+import { aliveRegion } from './alive-region.ts';
 import { changeLogRegion } from './change-log-region.ts';
 import { backupContext } from './context.ts';
 import { duringOperation } from './during-operation.ts';
@@ -14,6 +15,7 @@ const active = backupSetup.createStateConfig({
     snapshots: snapshotsRegion,
     restoreTests: restoreTestsRegion,
     changeLog: changeLogRegion,
+    aliveRecords: aliveRegion,
   },
 });
 

@@ -13,6 +13,12 @@ import {
 } from './continuous-backup.ts';
 import { etcdNeedsBackup, etcdNeedsNoBackup, nextBackupMs, noLogWasContinued } from './lifetime.ts';
 import {
+  aliveConfirmationMs,
+  aliveRecordIsDue,
+  aliveRecordIsNotDue,
+  noteAliveAttempt,
+} from './proving-alive.ts';
+import {
   noLongerStandsIn,
   snapshotsAreNotOurs,
   snapshotsAreOurs,
@@ -53,6 +59,7 @@ export const backupSetup = chartSetup({
     'proveSnapshot',
     'followChanges',
     'storeChanges',
+    'recordAlive',
   ],
   guards: {
     standsInForLeader,
@@ -75,6 +82,8 @@ export const backupSetup = chartSetup({
     etcdNeedsBackup,
     etcdNeedsNoBackup,
     noLogWasContinued,
+    aliveRecordIsDue,
+    aliveRecordIsNotDue,
   },
   actions: {
     recordSnapshot,
@@ -89,6 +98,7 @@ export const backupSetup = chartSetup({
     recordFollowedChanges,
     forgetSnapshots,
     resetWatchPosition,
+    noteAliveAttempt,
   },
   delays: {
     standInPause: standInPauseMs,
@@ -96,6 +106,7 @@ export const backupSetup = chartSetup({
     snapshotRetry: snapshotRetryMs,
     replacementPause: replacementPauseMs,
     nextBackup: nextBackupMs,
+    aliveConfirmation: aliveConfirmationMs,
     proofPause: restoreTestPauseMs,
     changesRetry: (context) => backoffMs(context.changes?.failures ?? 0, [1_000, 30_000], context),
   },

@@ -35,6 +35,12 @@ export interface SnapshotRecord {
   readonly lineage: string;
   /** The lineage and snapshot that the cluster was restored from. Null if it was bootstrapped. */
   readonly parent: LineageParent | null;
+  /** When the lineage's first snapshot was taken. Earlier releases do not record it. */
+  readonly lineageSinceMs?: number;
+  /** etcd's cluster ID. Earlier releases do not record it. */
+  readonly clusterId?: string;
+  /** The nodes' `--gossip-label`, or null for none. Absent if it is unknown (S33). */
+  readonly gossipLabel?: string | null;
   /** Present if `e2d backup` took it. */
   readonly external?: ExternalOrigin;
   /** The etcd revision that the snapshot is certain to contain. */

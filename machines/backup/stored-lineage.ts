@@ -50,6 +50,13 @@ export function storedLineageState(
 /** The cluster as it is now, and the key that its next snapshot would be encrypted with. */
 interface CurrentCluster extends LogPosition, Pick<SnapshotRecord, 'encryptionKeyId'> {
   readonly members: readonly Member[];
+  /** Undefined if the caller does not know it. */
+  readonly gossipLabel?: string | null | undefined;
+}
+
+/** S33: new machines find their lineage by its label, so an idle cluster must record a new one. */
+function hasOtherLabel(record: SnapshotRecord, { gossipLabel }: CurrentCluster): boolean {
+  return gossipLabel !== undefined && gossipLabel !== (record.gossipLabel ?? null);
 }
 
 /**
@@ -64,7 +71,7 @@ export function newestIfCurrent(
   if (newest.proof?.withoutChanges !== undefined) return null;
   const { record } = newest;
   // An operator who has rotated the key may discard the previous one.
-  if (record.encryptionKeyId !== now.encryptionKeyId) return null;
+  if (record.encryptionKeyId !== now.encryptionKeyId || hasOtherLabel(record, now)) return null;
   const hasSameVoters = votersKeyOf(record.members) === votersKeyOf(now.members);
   return hasSameVoters && isUnchanged(now, record) ? record : null;
 }
@@ -82,6 +89,7 @@ export function newestToContinue(
   if (newest === null || isInDoubt || defectOf(newest) !== null) return null;
   const { record } = newest;
   if (record.encryptionKeyId !== now.encryptionKeyId || isBehind(now, record)) return null;
+  if (hasOtherLabel(record, now)) return null;
   // A snapshot that is dated in the future was taken with a wrong clock.
   if (Math.abs(nowMs - takenAtMs(newest)) >= withinMs) return null;
   return votersKeyOf(record.members) === votersKeyOf(now.members) ? record : null;

@@ -119,6 +119,10 @@ export function waitForMissing(
         'change-flags',
         'To restore automatically after a wait, start e2d with --restore-presume-lost-after.',
       ),
+      takeAction(
+        'change-flags',
+        'To make a copy of that cluster, pass its backup store as --restore-from instead.',
+      ),
     ),
     facts: cited,
   };

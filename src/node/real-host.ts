@@ -65,6 +65,7 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
       lineage: async () => (await disk.readIdentity())?.lineage ?? null,
       revision: () => backup.revisionOf(endpoints.at(config.urls.clientAdvertise)),
       onProblem: throttledLogger((message) => log.warn({ rule: 'S19' }, message), clock),
+      onOtherCluster: (warning) => log.warn({ rule: 'S33' }, `An operator is needed: ${warning}.`),
     });
   const source = await copySourceOf(config, selector);
   const onRunning = ({ record }: RunningEtcd) => {

@@ -267,6 +267,7 @@ function statusOf(
     clock: systemClock,
     ...inspection.since.ages(),
     warnings: [...sources.flatMap(warningsOf), ...eventLogWarnings(journal), ...config.warnings],
+    gossipLabel: config.gossipLabel,
     certificates: watch?.report() ?? [],
     certificateProblem: watch?.problem() ?? null,
     previousFailure: control.previousFailure(),
@@ -382,10 +383,18 @@ async function flushBackup(
 }
 
 function backupMethods(
-  deps: Pick<HttpDeps, 'driver' | 'host' | 'resources'>,
+  deps: Pick<HttpDeps, 'host'> & Omit<ComposedNode, 'release'>,
   stopped: AbortSignal,
 ): ControlMethods {
   return {
+    runningOriginal: async ({ order }) => {
+      const { checkOriginal } = await import('./running-original-method.ts');
+      return checkOriginal(
+        order?.snapshotId ?? '',
+        { ...deps, snapshots: deps.host.snapshots },
+        stopped,
+      );
+    },
     flushBackup: () => flushBackup(deps, stopped),
     checkStore: async (parameters) => {
       const { checkOwnStore } = await import('./check-store-method.ts');

@@ -3,6 +3,7 @@ import { adoptionGuards } from './adoption-guards.ts';
 import { autoScalingGuards } from './auto-scaling-guards.ts';
 import { backupOnlyGuards } from './backup-only-guards.ts';
 import { compactionGuards } from './compaction-guards.ts';
+import { copyGuards } from './copy-guards.ts';
 import { corpusGuards } from './corpus-guards.ts';
 import { etcdGuards } from './etcd-guards.ts';
 import { gateGuards } from './gate-guards.ts';
@@ -49,6 +50,7 @@ export const guards: readonly Guard[] = [
   ...adoptionGuards,
   ...backupOnlyGuards,
   ...splitGuards,
+  ...copyGuards,
 ];
 
 /** Rules that no code enforces yet, and why. */

@@ -1,7 +1,7 @@
 import type { NodeSettings } from '../../machines/node/settings.ts';
 import { peersGossip } from './bound-to-go-back.ts';
 import { identity, settings } from './builders.ts';
-import { ChartRun, prepared, settledVoter } from './chart-run.ts';
+import { ChartRun, prepared, probed, settledVoter } from './chart-run.ts';
 
 const withoutLog = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
 const withLog = { ...withoutLog, backupDelayMs: 5_000, fullIntervalMs: 86_400_000 };
@@ -10,6 +10,16 @@ const stored = { snapshotId: 's1', revision: 95, atMs: 0 };
 const stop = { type: 'operator.stop.requested' } as const;
 
 export const finished = { revision: 99, possibleRevision: 99, storedRevision: 99 };
+
+/** A probe after a read of the backup store that found the lineage `l2`. */
+export function aliveProbe(readAtMs: number) {
+  const records = [{ lineage: 'l1', other: 'l2', number: 1 }];
+  return probed({ aliveRecordsDue: { records, readAtMs } });
+}
+
+export function seesCopy(): ChartRun {
+  return settledVoter(settings('a', { snapshots: withoutLog })).send(aliveProbe(1));
+}
 
 /** A single member that was asked to roll back, and is choosing the snapshot. */
 export function rollingBackAlone(snapshots: NodeSettings['snapshots'] = withLog): ChartRun {

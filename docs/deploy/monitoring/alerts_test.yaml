@@ -307,6 +307,17 @@ tests:
             exp_annotations: { summary: "The node on n2 needs an operator. Run \"e2d status\" there for the reason." }
           - exp_labels: { severity: warning, job: etcd, instance: n4 }
             exp_annotations: { summary: "The node on n4 needs an operator. Run \"e2d status\" there for the reason." }
+  - name: E2dBackupStoreShared
+    interval: 1m
+    input_series:
+      - { series: "e2d_backup_store_other_clusters{job=\"etcd\",cluster=\"c1\",instance=\"n1\"}", values: "0 1 1 0" }
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: E2dBackupStoreShared
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, cluster: c1 }
+            exp_annotations: { summary: "Another cluster uses this cluster's backup store. Run \"e2d status\" to see which." }
+      - { eval_time: 3m, alertname: E2dBackupStoreShared, exp_alerts: [] }
   - name: E2dRetentionRefuses
     interval: 1m
     input_series:

@@ -1,5 +1,6 @@
 import { largest } from '../../largest.ts';
 import { type Candidates, candidatesFor, type SkippedSnapshot } from '../candidates.ts';
+import { lineageOfNodes } from '../copies.ts';
 import { type History, historiesOfLineage, historyOf } from '../histories.ts';
 import { branchRevision } from '../point-in-time.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
@@ -43,7 +44,8 @@ export function candidatesOf({ entries, unknown }: Snapshots, requester: Request
   // A lineage that was lost before its first snapshot falls back to its parent's.
   const remembered = lineages.find(inStore) ?? lineages[0];
   const seen = lastSeen !== undefined && inStore(lastSeen.lineage) ? lastSeen.lineage : null;
-  return candidatesFor({ ...listed, lineage: remembered ?? seen });
+  const lineage = remembered ?? seen ?? lineageOfNodes(entries, requester.nodes);
+  return candidatesFor({ ...listed, lineage });
 }
 
 /** Plans the newest stored revision of the requester's cluster. */

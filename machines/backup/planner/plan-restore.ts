@@ -1,3 +1,4 @@
+import { lineageOfNodes, withoutOtherClusters } from '../copies.ts';
 import {
   type History,
   historiesFor,
@@ -89,10 +90,10 @@ export function livedHistories(
 /** Like `livedHistories`, but from the snapshots alone. */
 function historiesOf(
   entries: readonly SnapshotEntry[],
-  { lineages: [lineage], isLineageCertain }: Pick<Requester, 'lineages' | 'isLineageCertain'>,
+  { lineages: [lineage], isLineageCertain, nodes }: Requester,
 ): readonly History[] | Refusal {
   if (lineage !== undefined && isLineageCertain) return historiesOfLineage(entries, lineage);
-  const current = currentLineage(entries, lineage ?? null);
+  const current = currentLineage(entries, lineage ?? lineageOfNodes(entries, nodes));
   if (current.kind === 'ambiguous') return ambiguous(current.leaves);
   return current.lineage === null ? [] : historiesOfLineage(entries, current.lineage);
 }
@@ -119,7 +120,8 @@ function chooseHistory(
     const why = 'the backup store holds no snapshot taken by e2d.';
     return refusePoint('noSnapshot', { point: pointText, why });
   }
-  const rivals = rivalsAt(point, history, { entries, lived: histories });
+  const own = withoutOtherClusters(entries, histories[0]?.lineage ?? '');
+  const rivals = rivalsAt(point, history, { entries: own, lived: histories });
   if (rivals.length === 0) return history;
   const why = `at that point, the cluster may have been lineage ${history.lineage} or ${rivals.join(' or ')}.`;
   return refusePoint('ambiguous', { point: pointText, why });

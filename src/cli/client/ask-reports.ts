@@ -9,6 +9,7 @@ import { backupOnlyError } from '../../base/errors/backup-only.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import type { MemberComparison, MemberView } from '../../cluster/local-member/compare-members.ts';
 import type { RestoreReceipt } from '../../cluster/restore/receipt.ts';
+import type { RunningOriginal } from '../../cluster/restore/running-original.ts';
 import { isInspectReport } from '../inspect/report-shape.ts';
 import { isStatusReport } from '../status/report-shape.ts';
 import { type AskOptions, askNode, UnknownMethodError } from './control-client.ts';
@@ -133,6 +134,25 @@ export interface RestoreBlocker {
   readonly sentence: string;
   /** True if the refusal also occurs for a few seconds after the nodes have started. */
   readonly mayPass: boolean;
+}
+
+const runningOriginalShape = {
+  fields: { lineage: 'text', members: { listOf: 'text' } },
+} satisfies Shape<RunningOriginal>;
+
+/** The node lists the backup store, and waits for members that do not answer. */
+const originalTimeoutMs = 30_000;
+
+/** S33: asks whether a backup's cluster is running. The node checks the real request again. */
+export async function askRunningOriginal(
+  node: NodeAddress,
+  snapshotId: string,
+  signal: AbortSignal,
+): Promise<RunningOriginal | null> {
+  const order = { kind: 'approve', snapshotId, lineage: null } as const;
+  const options = { timeoutMs: originalTimeoutMs, signal };
+  const answer = await askOrNull(node, { method: 'runningOriginal', order }, options);
+  return matchesShape<RunningOriginal>(answer, runningOriginalShape) ? answer : null;
 }
 
 const restoreDiskShape = {

@@ -1,4 +1,5 @@
 import { reportedTestOutcome } from '../../../machines/backup/defects.ts';
+import { describeOwner } from '../../../machines/backup/owners.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { isBehind } from '../../../machines/backup/snapshot-order.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
@@ -44,6 +45,7 @@ export function renderRollback(preview: PreviewInput): string {
   return [
     ...sideBySide(preview),
     '',
+    ...otherClusterLines(preview),
     keptLine(preview),
     discardedLine(preview),
     'Safety snapshot: e2d first takes a new snapshot of the current data.',
@@ -113,7 +115,21 @@ export function renderRebuild(preview: PreviewInput): string {
 
 function snapshotLines(preview: PreviewInput): string {
   const facts = snapshotFacts(preview).filter(([, fact]) => fact !== '?');
-  return linesOf([['snapshot', preview.entry.id], ...facts]);
+  const { entry } = preview;
+  const owner = entry.kind === 'e2d' ? [['taken by', describeOwner(entry)] as const] : [];
+  return (
+    linesOf([['snapshot', entry.id], ...facts, ...owner]) +
+    otherClusterLines(preview)
+      .map((line) => `${line}\n`)
+      .join('')
+  );
+}
+
+function otherClusterLines({ entry, isOfOtherCluster }: PreviewInput): readonly string[] {
+  if (!isOfOtherCluster || entry.kind !== 'e2d') return [];
+  return [
+    `ANOTHER CLUSTER that shares the backup store took this snapshot (S33): ${describeOwner(entry)}.`,
+  ];
 }
 
 function dataAtRiskLines(preview: PreviewInput): readonly string[] {

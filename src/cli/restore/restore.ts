@@ -4,7 +4,13 @@ import {
   planRestoreRequest,
 } from '../../cluster/recovery/plan-restore.ts';
 import { restoreModeOf } from '../../cluster/recovery/refusals.ts';
-import { askHoldsKubernetes, askLogPosition, askNodeStatus } from '../client/ask-reports.ts';
+import { runningOriginalError } from '../../cluster/restore/running-original.ts';
+import {
+  askHoldsKubernetes,
+  askLogPosition,
+  askNodeStatus,
+  askRunningOriginal,
+} from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag, isOn } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
@@ -55,6 +61,8 @@ async function findTarget(invocation: Invocation, session: Session) {
     return findRestoreTarget(requestOf(invocation, backup), backup, { report, mode, askPosition });
   };
   const target = await withStore(session, invocation, findIn, report);
+  const original = mode === 'approve' && (await askRunningOriginal(node, target.entry.id, signal));
+  if (original) throw runningOriginalError(original);
   if (mode !== 'goBack') return target;
   return { ...target, holdsKubernetes: await askHoldsKubernetes(node, { timeoutMs, signal }) };
 }

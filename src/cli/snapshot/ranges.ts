@@ -8,6 +8,7 @@ import type { Invocation } from '../command.ts';
 import { table } from '../output/table.ts';
 import { isOn } from '../own-flags.ts';
 import { readBackup } from './backup-history.ts';
+import { ownerLines } from './render-owners.ts';
 import { printWarnings, type StoreSession } from './session.ts';
 
 /** Prints the ranges that can be restored with the given keys, the latest first. */
@@ -61,6 +62,7 @@ export async function listRanges(session: StoreSession, invocation: Invocation):
         ]
       : [
           ...table(['FROM', 'TO', 'REVISIONS', 'LINEAGE'], rows, []),
+          ...ownerLines(entries),
           ...(notes.length > 0 ? ['', ...notes] : []),
         ];
   terminal.out(sanitizeLines(`${lines.join('\n')}\n`));

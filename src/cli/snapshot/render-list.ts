@@ -5,6 +5,7 @@ import { sanitizeLines } from '../../base/errors/sanitize.ts';
 import type { Listing } from '../../cluster/backup/listing/read-catalogue.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
+import { ownerLines } from './render-owners.ts';
 
 const header = [
   'ID',
@@ -65,6 +66,7 @@ export function renderSnapshots(
           entries.map((entry) => row(entry, nowMs, unreadable.has(entry.id))),
           droppableColumns,
         );
+  for (const line of ownerLines(entries)) lines.push(line);
   for (const { keyId, snapshots } of missingKeys) {
     const counted = snapshots.length === 1 ? 'One snapshot' : `${snapshots.length} snapshots`;
     lines.push(

@@ -75,6 +75,7 @@ function e2dRows(record: SnapshotRecord): Row[] {
   return [
     ['lineage', lineage],
     ['parent', describeParent(parent)],
+    ...(record.gossipLabel ? [['gossip label', record.gossipLabel] satisfies Row] : []),
     ['revision', `${revision} (raft term ${raftTerm}, index ${raftIndex})`],
     ['etcd', etcdVersion],
     ['cluster', `desired size ${requiredSize}`],

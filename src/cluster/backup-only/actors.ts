@@ -1,4 +1,5 @@
 import { NEVER, Observable } from 'rxjs';
+import type { SourceReading } from '../../../machines/backup-only/facts.ts';
 import type { NodeEvent } from '../../../machines/node/events.ts';
 import type { Clock } from '../../base/clock/clock.ts';
 import type { SnapshotManager } from '../backup/host.ts';
@@ -18,12 +19,17 @@ export function backupOnlyActors(
       finishSource: (_, signal) => source.finish(signal).then(() => null),
       takeSnapshot: (request, signal) => source.take(request, signal),
       storeChanges: (_, signal) => backup.storeChanges(signal, { areLast: false }),
+      recordAlive: async ({ records }, signal) => {
+        await source.current?.endpoint.linearizableRead({ signal });
+        await backup.recordAlive(records, signal);
+        return null;
+      },
       thinStore: ({ lineage }, signal) => backup.prune(lineage, signal),
       readProofs: ({ lineage }, signal) => backup.restoreTestStatus(lineage, signal),
       proveSnapshot: ({ snapshotId }, signal) => backup.runRestoreTest(snapshotId, signal),
     },
     observers: {
-      observeSource: () => sourceEvents$(source),
+      observeSource: () => sourceEvents$(source, backup),
       followChanges: ({ snapshotId }) => {
         const { current } = source;
         const followed$ = current ? backup.followChanges(snapshotId, current.endpoint) : NEVER;
@@ -33,15 +39,18 @@ export function backupOnlyActors(
   };
 }
 
-function sourceEvents$(source: BackupSource): Observable<NodeEvent> {
+function sourceEvents$(source: BackupSource, backup: SnapshotManager): Observable<NodeEvent> {
   return new Observable((subscriber) => {
     const stop = new AbortController();
-    source
-      .watch((reading) => subscriber.next({ type: 'source.probed', reading }), stop.signal)
-      .then(
-        (error) => subscriber.next({ type: 'source.lost', error }),
-        (error) => subscriber.error(error),
-      );
+    const onReading = (reading: SourceReading) => {
+      const aliveRecordsDue = backup.aliveRecordsDue();
+      const probe = { ...reading.probe, ...(aliveRecordsDue && { aliveRecordsDue }) };
+      subscriber.next({ type: 'source.probed', reading: { ...reading, probe } });
+    };
+    source.watch(onReading, stop.signal).then(
+      (error) => subscriber.next({ type: 'source.lost', error }),
+      (error) => subscriber.error(error),
+    );
     return () => stop.abort();
   });
 }

@@ -1,3 +1,4 @@
+import { requireQuorumOf } from '../../adapters/etcd/client/require-quorum.ts';
 import type { Effects } from '../shared/effects.ts';
 import type { NodeResources } from '../shared/resources.ts';
 import type { SnapshotHost } from './host.ts';
@@ -11,6 +12,11 @@ export function backupEffects(resources: NodeResources<SnapshotHost>) {
     storeChanges: ({ areLast = false, lineage }, signal) => {
       const owner = lineage === undefined ? undefined : { lineage, endpoint: resources.own };
       return requireBackupStore(host).storeChanges(signal, { areLast, owner });
+    },
+    recordAlive: async ({ records, clusterId }, signal) => {
+      await requireQuorumOf(clusterId, resources.own, { signal });
+      await requireBackupStore(host).recordAlive(records, signal);
+      return null;
     },
     thinStore: ({ lineage }, signal) => requireBackupStore(host).prune(lineage, signal),
     readProofs: ({ lineage }, signal) =>

@@ -1,4 +1,6 @@
 import type { Observable } from 'rxjs';
+import type { AliveRecord, DueAliveRecords } from '../../../machines/backup/alive-records.ts';
+import type { Nodes } from '../../../machines/backup/owners.ts';
 import type {
   FollowedChanges,
   PruneResult,
@@ -19,13 +21,16 @@ import type { LogOwner } from './change-log/continuous-backup.ts';
 export interface SnapshotManager {
   /** Returns true if no new snapshot of the running cluster has been stored for too long. */
   areMissed(): boolean;
+  /** S33: returns the alive records that the latest read of the backup store calls for. */
+  aliveRecordsDue(): DueAliveRecords | null;
+  recordAlive(records: readonly AliveRecord[], signal: AbortSignal): Promise<void>;
   /** The most recent scheduled snapshot time, on the monotonic clock, or null. */
   scheduledAtMs(): number | null;
   /**
    * Reads what the backup store has for a cluster with these lineages, latest first. An empty list
    * means that the cluster is unknown.
    */
-  read(lineages: readonly string[], signal: AbortSignal): Promise<StoreReading>;
+  read(lineages: readonly string[], signal: AbortSignal, nodes?: Nodes): Promise<StoreReading>;
   /** Takes a snapshot from the endpoint, unless one with the same revision is already stored. */
   take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot>;
   /** Follows the changes since a stored snapshot. The stream never completes. */
@@ -54,6 +59,8 @@ export interface SnapshotRequest
   > {
   readonly trigger: SnapshotRecord['trigger'];
   readonly endpoint: EtcdEndpoint;
+  /** If absent, the snapshot gets the label of the previous one. */
+  readonly gossipLabel?: string | null;
   /** Set for a cluster that e2d does not manage, and that therefore records no lineage. */
   readonly external?: Pick<ExternalOrigin, 'clusterId' | 'endpoints'>;
 }
@@ -68,7 +75,7 @@ export interface SnapshotHost {
 export interface ReadOnlySnapshotHost {
   readonly snapshots: Pick<
     SnapshotManager,
-    'areMissed' | 'scheduledAtMs' | 'read' | 'followChanges' | 'openControl'
+    'areMissed' | 'aliveRecordsDue' | 'scheduledAtMs' | 'read' | 'followChanges' | 'openControl'
   > | null;
   /** Checks the source of `--restore-from`, and never rejects for it. Absent without that flag. */
   readonly readRestoreSource?: (signal: AbortSignal) => Promise<RestoreSourceReading>;

@@ -1,5 +1,7 @@
 import { randomInt } from 'node:crypto';
 import type { Observable } from 'rxjs';
+import type { AliveRecord, DueAliveRecords } from '../../../machines/backup/alive-records.ts';
+import type { Nodes } from '../../../machines/backup/owners.ts';
 import type {
   FollowedChanges,
   PruneResult,
@@ -33,6 +35,7 @@ import { BackupHealth } from './reports/backup-health.ts';
 import { restoreTestStatus } from './reports/restore-test-status.ts';
 import type { BackupInputs } from './reports/snapshot-status.ts';
 import { pruneStore } from './retention/prune.ts';
+import { writeAliveRecords } from './shared-store-watch.ts';
 import type { SnapshotSchedule } from './snapshots/schedule.ts';
 import { SnapshotTaker } from './snapshots/snapshot-taker.ts';
 import { type ClusterProbes, StoreWatch } from './store-watch.ts';
@@ -43,6 +46,7 @@ const maxJitterMs = 60_000;
 export interface ManagerDeps extends ClusterProbes, BackupHost {
   readonly config: SnapshotConfig;
   readonly onProblem: (message: string) => void;
+  readonly onOtherCluster?: (warning: string) => void;
 }
 
 /** Opens the node's backup store on first use, and shares it between the components that use it. */
@@ -130,17 +134,30 @@ export class StoreManager implements SnapshotManager {
     return this.#watch.isStalled;
   }
 
+  aliveRecordsDue(): DueAliveRecords | null {
+    return this.#watch.sharing.due;
+  }
+
+  async recordAlive(records: readonly AliveRecord[], signal: AbortSignal): Promise<void> {
+    await writeAliveRecords((await this.open()).catalogue.store.objects, records, { signal });
+    this.#watch.readSoon();
+  }
+
   /** Describes the cluster for which a snapshot is to be selected. */
-  async seeker(lineages: readonly string[], signal: AbortSignal): Promise<RestoreRequester> {
+  async seeker(
+    lineages: readonly string[],
+    signal: AbortSignal,
+    nodes?: Nodes,
+  ): Promise<RestoreRequester> {
     const lastSeen = await this.memory.newest();
     const etcdVersion = await this.#deps.etcdVersion(signal);
-    return { lineages, lastSeen, etcdVersion };
+    return { lineages, lastSeen, etcdVersion, nodes };
   }
 
   /** Opens the backup store to select a snapshot for a cluster with these lineages. */
-  async openForRestore(lineages: readonly string[], signal: AbortSignal) {
+  async openForRestore(lineages: readonly string[], signal: AbortSignal, nodes?: Nodes) {
     const snapshots = await this.open();
-    const seeker = await this.seeker(lineages, signal);
+    const seeker = await this.seeker(lineages, signal, nodes);
     return { snapshots, seeker, newestSeen: seeker.lastSeen?.id ?? null };
   }
 
@@ -155,7 +172,11 @@ export class StoreManager implements SnapshotManager {
     await this.memory.remember(snapshot).catch((error) => this.#deps.onProblem(textOf(error)));
   }
 
-  async read(lineages: readonly string[], signal: AbortSignal): Promise<StoreReading> {
+  async read(
+    lineages: readonly string[],
+    signal: AbortSignal,
+    nodes?: Nodes,
+  ): Promise<StoreReading> {
     const snapshots = await this.open();
     const listing = await snapshots.catalogue.list({ signal, withSuccessors: true });
     const problems = [...listing.problems, ...(listing.warnings ?? [])];
@@ -163,7 +184,7 @@ export class StoreManager implements SnapshotManager {
       if (!this.#loggedProblems.includes(error)) this.#deps.onProblem(error);
     }
     this.#loggedProblems = problems;
-    const requester = await this.seeker(lineages, signal);
+    const requester = await this.seeker(lineages, signal, nodes);
     const listed = toStoreReading(listing, candidatesIn(listing, snapshots, requester));
     // S28: a gap in the change log does not show in the listing, but `latest` is refused for it.
     const isPlanned = listed.fact !== 'ambiguous' && listing.entries.length > 0;

@@ -5,7 +5,7 @@ import type { NodeEvent } from '../../../machines/node/events.ts';
 import { abortable$, repeatProbe$ } from '../../adapters/etcd/probes/repeat-probe.ts';
 import type { Clock } from '../../base/clock/clock.ts';
 import type { Observers } from '../shared/effects.ts';
-import type { NodeResources } from '../shared/resources.ts';
+import { type NodeResources, nodesHere } from '../shared/resources.ts';
 import { toErrorInfo } from '../shared/to-error-data.ts';
 import type { HasShutdownHost } from '../shutdown/host.ts';
 import { withCleanShutdown } from '../shutdown/take-over.ts';
@@ -26,15 +26,20 @@ export function backupObservers(resources: NodeResources<ReadOnlySnapshotHost & 
  * as a reading and does not end the stream (S1).
  */
 function observeStore(
-  { host, clock, scheduler }: NodeResources<ReadOnlySnapshotHost & HasShutdownHost>,
+  resources: NodeResources<ReadOnlySnapshotHost & HasShutdownHost>,
   lineages: readonly string[],
 ): Observable<NodeEvent> {
+  const { host, clock, scheduler } = resources;
   const { snapshots, readRestoreSource } = host;
   if (snapshots === null && readRestoreSource === undefined) return NEVER;
   const readOwn = async (signal: AbortSignal): Promise<StoreReading> =>
     snapshots === null
       ? { fact: 'none', sentence: 'no backup store is configured' }
-      : withCleanShutdown(await snapshots.read(lineages, signal), host.shutdown, signal);
+      : withCleanShutdown(
+          await snapshots.read(lineages, signal, nodesHere(resources)),
+          host.shutdown,
+          signal,
+        );
   const read = () =>
     abortable$(async (signal) => {
       const own = await readOwn(signal);

@@ -20,8 +20,10 @@ import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import type { ChangeLogGap } from './change-log/change-log-end.ts';
 import { ChangeLogTracker, type ChangesEnd } from './change-log/change-log-tracker.ts';
 import type { ContinuityWatch } from './change-log/continuity-watch.ts';
+import type { Listing } from './listing/read-catalogue.ts';
 import type { StoreView } from './open-snapshots.ts';
 import { failedRestoreTestWarning, restoreTestStatus } from './reports/restore-test-status.ts';
+import { SharedStoreWatch } from './shared-store-watch.ts';
 import { SnapshotArrivalWatch } from './snapshots/snapshot-arrival-watch.ts';
 
 /** The delay before a node first reads the backup store. */
@@ -88,6 +90,8 @@ interface StoreWatchDeps extends ClusterProbes {
   readonly config: Pick<SnapshotConfig, 'intervalMs' | 'backupDelayMs'>;
   readonly clock: Clock;
   readonly onProblem: (message: string) => void;
+  /** Called with the warning when another cluster is found to use this backup store (S33). */
+  readonly onOtherCluster?: (warning: string) => void;
 }
 
 interface WatchedStore {
@@ -114,6 +118,7 @@ interface LastStoreRead {
  * This class reports what each node sees there, before that node needs to restore.
  */
 export class StoreWatch {
+  readonly sharing: SharedStoreWatch;
   readonly #deps: StoreWatchDeps;
   readonly #store: WatchedStore;
   readonly #stopController = new AbortController();
@@ -134,10 +139,12 @@ export class StoreWatch {
   #failure: StoreFailure | null = null;
   #isFastPolling = false;
   #isListingStale = false;
+  #isReadRequested = false;
 
   constructor(deps: StoreWatchDeps, store: WatchedStore) {
     this.#deps = deps;
     this.#store = store;
+    this.sharing = new SharedStoreWatch(deps.clock);
     const { intervalMs, backupDelayMs } = deps.config;
     this.#arrivals = new SnapshotArrivalWatch(Math.max(intervalMs, backupDelayMs ?? 0));
   }
@@ -161,6 +168,7 @@ export class StoreWatch {
       ...[
         this.#wrongStoreWarning,
         this.#successorWarning,
+        ...this.sharing.active.map(({ warning }) => warning),
         this.#rollbackWarning,
         this.#stalledWarning,
       ],
@@ -169,7 +177,12 @@ export class StoreWatch {
   }
 
   ages(): StoreAges {
-    return this.#lastRead === null ? {} : agesOf(this.#lastRead, this.#deps.clock);
+    if (this.#lastRead === null) return {};
+    const sharedWith = this.sharing.active.map(({ lineage }) => lineage);
+    return {
+      ...agesOf(this.#lastRead, this.#deps.clock),
+      ...(sharedWith.length > 0 && { sharedWith }),
+    };
   }
 
   restorePoints(): RestorePoints | null {
@@ -188,6 +201,11 @@ export class StoreWatch {
     this.#isListingStale = true;
   }
 
+  /** Makes the next read happen within a few seconds. */
+  readSoon(): void {
+    this.#isReadRequested = true;
+  }
+
   /** While the backup is behind, reads are more frequent, so that its recovery shows soon. */
   readOften(isEnabled: boolean): void {
     this.#isFastPolling = isEnabled;
@@ -203,7 +221,9 @@ export class StoreWatch {
     await pause(pauseMs, clock, signal);
     await pollUntilAborted(
       async () => {
-        if (this.#isFastPolling || this.#store.continuity?.isOutdated || clock.nowMs() >= dueMs) {
+        const isUrgent = this.#isFastPolling || this.#isReadRequested;
+        if (isUrgent || this.#store.continuity?.isOutdated || clock.nowMs() >= dueMs) {
+          this.#isReadRequested = false;
           const points = this.#points;
           const failure = await this.#check(signal).then(
             () => null,
@@ -241,6 +261,7 @@ export class StoreWatch {
     const { entries, unknown } = listing;
     const lineage = await this.#deps.lineage();
     if (lineage === null) return;
+    this.#noteOtherClusters(listing, lineage);
     const snapshots = snapshotsByLineage(entries).get(lineage) ?? [];
     const changes =
       config.backupDelayMs === null
@@ -269,6 +290,14 @@ export class StoreWatch {
     // The tracker lists only new names, so only this listing shows the loss of an older segment.
     const olderGap = await this.#store.continuity?.refresh(store, listing, { lineage, signal });
     if (olderGap) this.#store.onGap?.(olderGap);
+  }
+
+  #noteOtherClusters(listing: Listing, lineage: string): void {
+    const known = this.sharing.active.map((other) => other.lineage);
+    this.sharing.note(listing, lineage);
+    for (const other of this.sharing.active) {
+      if (!known.includes(other.lineage)) this.#deps.onOtherCluster?.(other.warning);
+    }
   }
 }
 

@@ -65,11 +65,13 @@ function hostFacts(
   resources: NodeResources<ReadOnlyDiskHost & ReadOnlySnapshotHost>,
 ): Partial<OwnProbe> {
   const scheduledAtMs = resources.host.snapshots?.scheduledAtMs() ?? null;
+  const aliveRecordsDue = resources.host.snapshots?.aliveRecordsDue();
   const freeBytes = resources.host.disk?.freeBytes() ?? null;
   return {
     ...(freeBytes === null ? {} : { diskFreeBytes: roundFreeBytes(freeBytes) }),
     ...(resources.host.snapshots?.areMissed() ? { snapshotsAreMissed: true } : {}),
     ...(scheduledAtMs === null ? {} : { scheduledAtMs }),
+    ...(aliveRecordsDue && { aliveRecordsDue }),
     ...knownPlace(resources),
   };
 }

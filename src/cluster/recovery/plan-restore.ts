@@ -1,3 +1,4 @@
+import { lineagesAlongside } from '../../../machines/backup/copies.ts';
 import { currentLineage } from '../../../machines/backup/lineages.ts';
 import type { RestoreRequest } from '../../../machines/backup/planner/types.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
@@ -11,12 +12,17 @@ import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { runWithPlan } from '../backup/change-log/follow-plan.ts';
 import type { BackupReader } from '../backup/listing/backup-reader.ts';
-import { type RestorablePoint, restoreTargetFor } from '../backup/listing/restorable-points.ts';
+import {
+  ownLineageIn,
+  type RestorablePoint,
+  restoreTargetFor,
+} from '../backup/listing/restorable-points.ts';
 import { type RestoreMode, refused } from './refusals.ts';
 import {
   backupSource,
   laterChangesWarnings,
   newestListedRevision,
+  nodesIn,
   pointsGivenUp,
   previewPlan,
 } from './restore-point.ts';
@@ -36,6 +42,8 @@ export interface RestoreComparison {
   readonly reached?: number;
   /** The newer restorable points that the restore gives up. A rollback does not list them. */
   readonly givenUp?: readonly RestorablePoint[];
+  /** True if the snapshot's cluster is known to have run alongside this one (S33). */
+  readonly isOfOtherCluster?: boolean;
   /** True if the cluster was restored earlier from this snapshot or a later one of its lineage. */
   readonly isOfPast?: boolean;
   /** True if this snapshot is from the lineage that an operator's last restore replaced. */
@@ -63,7 +71,7 @@ export async function findRestoreTarget(
   { report, mode, askPosition }: NodeState,
 ): Promise<RestoreTarget> {
   const { lineage } = report.cluster;
-  const query = { request, seeker: restoreTargetFor(lineage, backup) };
+  const query = { request, seeker: restoreTargetFor(lineage, backup, nodesIn(report)) };
   const { plan, shown, ...changes } = await runWithPlan(backup, query, async (candidate) => ({
     plan: candidate,
     ...(await previewPlan(candidate, backup)),
@@ -86,6 +94,10 @@ export async function findRestoreTarget(
     position: isRollback ? await askPosition() : null,
     reached: Math.max(inStore, lastDamagedRevision(report)),
     givenUp,
+    isOfOtherCluster: lineagesAlongside(
+      entries,
+      ownLineageIn(entries, query.seeker) ?? '',
+    ).includes(lineageOf(entry) ?? ''),
     isOfPast: isAncestorSnapshot(entry, entries, lineage),
     undoesRestore: wasReplaced(entry, entries, lineage),
     latest: latestLineage(report.cluster, entries).lineage,

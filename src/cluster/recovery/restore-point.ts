@@ -1,3 +1,4 @@
+import type { Nodes } from '../../../machines/backup/owners.ts';
 import { newestIn } from '../../../machines/backup/planner/runs.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
@@ -45,7 +46,16 @@ function requesterOf(report: StatusReport | null, { listing }: BackupReader): Re
   const lineages = [report?.cluster.successor?.lineage, report?.cluster.lineage].filter(
     (one): one is string => typeof one === 'string' && hasLineage(listing.entries, one),
   );
-  return { lineages, etcdVersion: report?.etcd.version ?? anyEtcdVersion };
+  const etcdVersion = report?.etcd.version ?? anyEtcdVersion;
+  return { lineages, etcdVersion, nodes: report === null ? undefined : nodesIn(report) };
+}
+
+/** S33: describes a node and its live peers. An earlier release does not report enough for that. */
+export function nodesIn({ node, peers }: StatusReport): Nodes | undefined {
+  if (node.peerUrl === undefined) return undefined;
+  const alive = peers.filter(({ liveness }) => liveness === 'alive');
+  const peerUrls = [node.peerUrl, ...alive.map(({ peerUrl }) => peerUrl)];
+  return { gossipLabel: node.gossipLabel ?? null, peerUrls };
 }
 
 /** A bare ID restores the snapshot without later changes, which an operator may not expect. */

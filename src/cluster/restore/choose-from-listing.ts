@@ -29,6 +29,7 @@ import { bestRestorablePoint } from '../backup/listing/restorable-points.ts';
 import type { ChosenSnapshot } from './host.ts';
 import type { RepeatedFailure } from './repeated-failure.ts';
 import type { ClusterPeer } from './restore-peers.ts';
+import { type AskMember, findRunningOriginal, runningOriginalError } from './running-original.ts';
 
 type Choice = ChosenSnapshot['choice'];
 
@@ -47,6 +48,7 @@ export interface ChooseDeps extends ListingDeps, Pick<SnapshotSelection, 'foundF
   readonly membersIn: (verified: Choice) => Promise<readonly ClusterPeer[]>;
   /** S2: rejects with `E2D_DATA_AT_STAKE` while one of these members still answers. */
   readonly refuseWhileAnswering: (members: readonly ClusterPeer[]) => Promise<void>;
+  readonly askMember: AskMember;
   readonly failure: RepeatedFailure;
 }
 
@@ -111,6 +113,10 @@ async function chooseAndVerify(
       { request, seeker: requester, optionFor: commandFor, revealed: deps.failure.revealed },
       async (plan) => {
         lastPlan = plan;
+        if (restoreRequest?.kind === 'approve') {
+          const original = await findRunningOriginal(plan.entry, backup.listing.entries, deps);
+          if (original !== null) throw runningOriginalError(original);
+        }
         const verified = await (restoreRequest === null
           ? verifyAutomaticRestore(plan, deps)
           : deps.admit(plan));

@@ -8,6 +8,7 @@ import type { BootstrapPlan, OperatorRestoreRequest } from '../../../machines/fa
 import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
 import { readDataEnd } from '../../adapters/etcd/data-dir/data-end.ts';
 import { readOwner } from '../../adapters/etcd/data-dir/wal-owner.ts';
+import type { TlsFiles } from '../../base/config/node-config.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { runWithPlan } from '../backup/change-log/follow-plan.ts';
 import { ByteCounter } from '../backup/formats/byte-counter.ts';
@@ -18,12 +19,14 @@ import { type FetchDeps, fetchIntoStaging } from './fetch-into-staging.ts';
 import type { ChosenSnapshot } from './host.ts';
 import { type MemberProbeDeps, refuseWhileMembersRespond } from './restore-peers.ts';
 import { retryOnCorruptDownload } from './retry-corrupt-download.ts';
+import { askAllPorts } from './running-original.ts';
 
 export interface ChooseDeps
   extends FetchDeps,
     MemberProbeDeps,
     Pick<SnapshotSelection, 'foundFit' | 'newestSeen'> {
   readonly dataDir: string;
+  readonly tls: TlsFiles | null;
   /** The node that is looking for a snapshot to restore. */
   readonly seeker: RestoreRequester;
 }
@@ -46,6 +49,7 @@ export async function chooseFromStore(
     failure: staging.failure,
     admit: (plan) => admit(plan, backup, deps),
     membersIn: (verified) => staging.membersIn(verified),
+    askMember: askAllPorts(deps, signal),
     refuseWhileAnswering: (members) => refuseWhileMembersRespond(members, deps),
   });
 }

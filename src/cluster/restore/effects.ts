@@ -6,7 +6,7 @@ import {
 } from '../../adapters/etcd/e2d-keys/restore-request.ts';
 import { rejectOnAbort } from '../../base/clock/reject-on-abort.ts';
 import type { Effects } from '../shared/effects.ts';
-import { trackPendingWork } from '../shared/resources.ts';
+import { nodesHere, trackPendingWork } from '../shared/resources.ts';
 import { takeOver } from '../shutdown/take-over.ts';
 import { confirmAbsence, confirmLoss } from './confirm-loss.ts';
 import type { RestoreResources } from './host.ts';
@@ -19,12 +19,12 @@ export function restoreEffects(resources: RestoreResources) {
     chooseSnapshot: (request, signal) =>
       request.order?.kind === 'rebuild'
         ? chooseRebuildSource(host, request, signal)
-        : host.chooseSnapshot(request, signal),
+        : host.chooseSnapshot({ ...request, nodes: nodesHere(resources) }, signal),
     fetchAhead: async ({ lineages, isCopy }, signal) => ({
       fit: isCopy
         ? (await host.chooseSnapshot({ order: null, lineages, foundFit: null, isCopy }, signal))
             .choice.id
-        : await host.fetchAhead(lineages, signal),
+        : await host.fetchAhead(lineages, signal, nodesHere(resources)),
     }),
     stageSnapshot: async ({ plan }, signal) => {
       await host.stageSnapshot(plan, signal);

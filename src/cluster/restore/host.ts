@@ -1,3 +1,4 @@
+import type { Nodes } from '../../../machines/backup/owners.ts';
 import type { NodeEffects } from '../../../machines/effects.ts';
 import type { BootstrapPlan, ClusterRecord, PinnedSnapshot } from '../../../machines/facts.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
@@ -15,7 +16,7 @@ export interface ChosenSnapshot {
 export type SnapshotChoiceRequest = Pick<
   NodeEffects['chooseSnapshot']['input'],
   'order' | 'lineages' | 'foundFit' | 'isCopy'
->;
+> & { readonly nodes?: Nodes };
 
 /** The steps of a restore, on a real or a simulated machine. */
 export interface RestoreHost {
@@ -25,7 +26,11 @@ export interface RestoreHost {
    * Fetches the snapshot that a node with these lineages would choose first, and returns its id;
    * null when there is none.
    */
-  fetchAhead(lineages: readonly string[], signal: AbortSignal): Promise<string | null>;
+  fetchAhead(
+    lineages: readonly string[],
+    signal: AbortSignal,
+    nodes?: Nodes,
+  ): Promise<string | null>;
   /** Restores the plan's snapshot into the staging directory. */
   stageSnapshot(plan: BootstrapPlan, signal: AbortSignal): Promise<void>;
   /** Returns true if the plan's snapshot is staged but not yet installed. */

@@ -45,11 +45,11 @@ export function realRestoreHost(deps: RestoreHostDeps) {
   };
   return {
     chooseSnapshot: (request, signal) => choose(deps, request, signal),
-    async fetchAhead(lineages, signal) {
+    async fetchAhead(lineages, signal, nodes) {
       await cleanStaging(deps, null);
       const { fetchAhead } = await import('./choose-snapshot.ts');
       return fetchAhead({
-        ...(await requireBackupStore(deps).openForRestore(lineages, signal)),
+        ...(await requireBackupStore(deps).openForRestore(lineages, signal, nodes)),
         staging,
         signal,
       });
@@ -73,7 +73,7 @@ export function realRestoreHost(deps: RestoreHostDeps) {
 
 async function choose(
   deps: RestoreHostDeps,
-  { order: restoreRequest, lineages, foundFit, isCopy }: SnapshotChoiceRequest,
+  { order: restoreRequest, lineages, foundFit, isCopy, nodes }: SnapshotChoiceRequest,
   signal: AbortSignal,
 ): Promise<ChosenSnapshot> {
   const { config, clock, log, endpoints, chosen: etcd, disk, staging, receipts } = deps;
@@ -91,10 +91,11 @@ async function choose(
     ? await requireSource(deps).choose(local)
     : await chooseForRequest(restoreRequest, {
         ...local,
-        ...(await requireBackupStore(deps).openForRestore(lineages, signal)),
+        ...(await requireBackupStore(deps).openForRestore(lineages, signal, nodes)),
         memory: requireBackupStore(deps).memory,
         clientUrl: config.urls.clientAdvertise,
         endpoints,
+        tls: config.tls,
         foundFit,
         etcd,
         clock,

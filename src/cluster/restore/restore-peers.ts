@@ -156,11 +156,16 @@ export async function refuseWhileMembersRespond(
     {
       code: 'E2D_DATA_AT_STAKE',
       remedy:
-        'They have data, which takes precedence over a snapshot (S2). If other machines now ' +
-        'use their addresses, run "e2d restore ID" to restore anyway.',
+        `They have data, which takes precedence over a snapshot (S2). ${howToCopy} If other ` +
+        'machines now use their addresses, run "e2d restore ID" to restore anyway.',
     },
   );
 }
+
+/** S33: the advice for nodes that were given the backup store of a running cluster. */
+export const howToCopy =
+  'To make a copy, start these nodes with --restore-from set to this backup store, and give them ' +
+  'their own --snapshot-backup-url or none.';
 
 export interface MemberProbeDeps {
   readonly endpoints: EndpointPool;
@@ -169,17 +174,25 @@ export interface MemberProbeDeps {
   readonly signal: AbortSignal;
 }
 
-/** S1: an etcd that rejects this node's credentials could be any member. */
+/**
+ * S1: an etcd that does not say who it is could be any member. It gets no password, because any
+ * machine may have this address by now (S33).
+ */
 async function mayRespondAs(
   memberId: MemberId,
   endpoint: EtcdEndpoint,
   signal: AbortSignal,
 ): Promise<boolean> {
+  const options = { signal, timeoutMs: 1_000, isAnonymous: true };
   try {
-    return (await endpoint.status({ signal, timeoutMs: 1_000 })).memberId === memberId;
+    return (await endpoint.status(options)).memberId === memberId;
   } catch (error) {
-    const etcdError = toEtcdError(error);
-    return isAccessRefused(etcdError);
+    if (!isAccessRefused(toEtcdError(error))) return false;
+    // Some etcd versions need a user for the status, but not for the member list.
+    return endpoint.memberList({ ...options, linearizable: false }).then(
+      ({ members }) => members.some(({ id }) => id === memberId),
+      () => true,
+    );
   }
 }
 

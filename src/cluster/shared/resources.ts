@@ -1,4 +1,5 @@
 import type { BehaviorSubject, Observable, SchedulerLike, Subject } from 'rxjs';
+import type { Nodes } from '../../../machines/backup/owners.ts';
 import type { NodeEffects } from '../../../machines/effects.ts';
 import type {
   ClusterId,
@@ -112,6 +113,13 @@ export function hooksOf({ hooks }: NodeResources): LifecycleHookActors {
 /** Returns the current peers from gossip, except nodes of unrelated clusters (S22). */
 export function peersOf({ gossip, belonging }: NodeResources): readonly Peer[] {
   return (gossip?.peers() ?? []).filter((peer) => !isForeignNode(peer, belonging));
+}
+
+/** S33: describes this node and its live peers, to find their cluster in the backup store. */
+export function nodesHere(resources: NodeResources): Nodes {
+  const { gossipLabel, urls } = resources.config;
+  const alive = peersOf(resources).filter(({ liveness }) => liveness === 'alive');
+  return { gossipLabel, peerUrls: [urls.peerAdvertise, ...alive.map(({ peerUrl }) => peerUrl)] };
 }
 
 /** Adds work that a stop must wait for. It can outlast the state of the chart that started it. */

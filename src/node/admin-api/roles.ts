@@ -34,6 +34,7 @@ const readOnlyMethods: ReadonlySet<string> = new Set([
   'members',
   'obstacle',
   'restoreDisk',
+  'runningOriginal',
   'receipt',
   'store',
 ]);

@@ -169,6 +169,7 @@ function openBackup(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: Resou
     lineage: async () => source.current?.lineage ?? null,
     revision: async () => source.current && revisionOf(source.current.endpoint),
     onProblem: throttledLogger((message) => log.warn({ rule: 'S19' }, message), clock),
+    onOtherCluster: (warning) => log.warn({ rule: 'S33' }, `An operator is needed: ${warning}.`),
   });
   const dial = async (url: string) => createPinnedEndpoint(url, await deps.credentials());
   const source: BackupSource = new BackupSource({ urls, clock, dial, backup, log });

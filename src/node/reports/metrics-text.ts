@@ -325,7 +325,7 @@ function snapshotGauges({ snapshots, members, etcd }: StatusReport): readonly Ga
   ];
 }
 
-function healthGauges({ health, changes }: SnapshotReport): readonly Gauge[] {
+function healthGauges({ health, changes, sharedWith = [] }: SnapshotReport): readonly Gauge[] {
   // The report may come from an earlier version of e2d, which has no `health`.
   const { behindMs } = health ?? changes ?? {};
   // Any write in that time may be missing, so the alert on this metric must fire.
@@ -340,6 +340,11 @@ function healthGauges({ health, changes }: SnapshotReport): readonly Gauge[] {
       'e2d_changes_behind_limit_seconds',
       'The backup is unhealthy above this age. It follows the configured delay or schedule.',
       seconds(health?.limitMs),
+    ),
+    gauge(
+      'e2d_backup_store_other_clusters',
+      'Number of other running clusters that write to this backup store.',
+      sharedWith.length,
     ),
   ];
 }

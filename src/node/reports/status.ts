@@ -90,6 +90,7 @@ export interface StatusInputs extends BackupInputs, VerdictInputs {
   /** The time since the last failure that the chart remembers. */
   readonly lastErrorAgeMs: number;
   readonly warnings: readonly string[];
+  readonly gossipLabel?: string | null;
   /** The state of gossip's search for peers. Null if the node has no gossip. */
   readonly search: GossipSearch | null;
   /** The database's size and quota. Null while etcd does not report them. */
@@ -122,6 +123,25 @@ function pendingChanges(
   };
 }
 
+function nodeReport(snapshot: NodeSnapshot, inputs: StatusInputs): StatusReport['node'] {
+  const { context } = snapshot;
+  const { identity } = context;
+  return {
+    name: identity.name,
+    nodeId: identity.nodeId,
+    ...(inputs.search !== null && { address: inputs.search.own }),
+    peerUrl: context.settings.peerUrl,
+    ...(inputs.gossipLabel && { gossipLabel: inputs.gossipLabel }),
+    state: statePath(snapshot.value),
+    path: context.path,
+    ...(recoversFromOwnData(context) && { fromOwnData: true as const }),
+    sinceMs: inputs.stateSinceMs,
+    pid: inputs.processId,
+    version: context.settings.e2dVersion,
+    loopDelayMs: inputs.loopDelayMs ?? 0,
+  };
+}
+
 /** Builds a node's status report from its chart. */
 export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): StatusReport {
   const { context } = snapshot;
@@ -142,18 +162,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
   const waiting = waitReport(snapshot, inputs, verdicts);
   const warnings = allWarnings(snapshot, inputs, { snapshots, withoutE2d, members });
   const report = {
-    node: {
-      name: identity.name,
-      nodeId: identity.nodeId,
-      ...(inputs.search !== null && { address: inputs.search.own }),
-      state: statePath(snapshot.value),
-      path: context.path,
-      ...(recoversFromOwnData(context) && { fromOwnData: true as const }),
-      sinceMs: inputs.stateSinceMs,
-      pid: inputs.processId,
-      version: context.settings.e2dVersion,
-      loopDelayMs: inputs.loopDelayMs ?? 0,
-    },
+    node: nodeReport(snapshot, inputs),
     verdicts,
     decision: decision && { rule: decision.rule, reason: decision.reason },
     waitingFor: waiting,

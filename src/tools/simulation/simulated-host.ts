@@ -1,3 +1,4 @@
+import type { Nodes } from '../../../machines/backup/owners.ts';
 import type {
   DataCheck,
   DataOwner,
@@ -201,8 +202,12 @@ export class SimulatedHost implements Host {
     return choice;
   }
 
-  async fetchAhead(lineages: readonly string[], signal: AbortSignal): Promise<string | null> {
-    const found = await fetchAhead(lineages, this.#restoreContext(signal));
+  async fetchAhead(
+    lineages: readonly string[],
+    signal: AbortSignal,
+    nodes?: Nodes,
+  ): Promise<string | null> {
+    const found = await fetchAhead(lineages, this.#restoreContext(signal), nodes);
     if (found === null) return null;
     const { id, keyspace } = found;
     await this.#write(({ disk }) => disk.fetched.set(keyspace.sha256, keyspace));

@@ -212,6 +212,8 @@ export class Connection {
     const { signal, timeoutMs = this.#options.timeoutMs ?? defaultTimeoutMs } = options;
     const send = (token: string | null, remainingMs: number) =>
       this.#send(rpc, { ...options, timeoutMs: remainingMs, requiresLeader, token });
+    // A stranger's refusal says nothing about this node's credentials, so it is not reported.
+    if (options.isAnonymous) return send(null, timeoutMs);
     try {
       const session = await this.#loginSession();
       return await (session === null

@@ -12,6 +12,8 @@ import type { WatchResponse } from './watch-messages.ts';
 export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   readonly timeoutMs?: number;
+  /** Sends no token, and does not log in. For an address that may belong to a stranger. */
+  readonly isAnonymous?: boolean;
 }
 
 export interface Alarm {

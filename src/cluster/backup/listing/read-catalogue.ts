@@ -1,3 +1,8 @@
+import {
+  type AliveRecord,
+  parseAliveRecordKey,
+  withAliveRecords,
+} from '../../../../machines/backup/alive-records.ts';
 import { isSnapshotTruncated } from '../../../../machines/backup/defects.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../../../../machines/backup/snapshot-entry.ts';
 import {
@@ -53,6 +58,8 @@ export interface Listing {
   readonly mark: { /** Null: it cannot be read. */ readonly id: string | null } | null;
   /** The directories in which e2d started an upload that has not finished. */
   readonly unfinished: readonly UnfinishedUpload[];
+  /** Absent if there are none. */
+  readonly alive?: readonly AliveRecord[];
 }
 
 export interface UnfinishedUpload {
@@ -172,7 +179,8 @@ export class Catalogue {
       const takenAt = utcSeconds(Date.parse(modifiedAt));
       entries.push({ kind: 'single', id, takenAt, storedBytes });
     }
-    const ordered = sortSnapshots(entries);
+    const alive = objects.flatMap(({ key }) => parseAliveRecordKey(key) ?? []);
+    const ordered = withAliveRecords(sortSnapshots(entries), alive);
     const inaccessible = objects.flatMap(inaccessibleSnapshot);
     const unreadable = [...readings.flatMap(({ unknown }) => unknown ?? []), ...inaccessible];
     const missing =
@@ -183,6 +191,7 @@ export class Catalogue {
         : await findHiddenBackups(this.store, { signal });
     return {
       mark,
+      ...(alive.length > 0 && { alive }),
       ...(hidden.warnings.length > 0 && { warnings: hidden.warnings }),
       names: [...found.map(({ id }) => id), ...(single === null ? [] : [single.name])].sort(),
       entries: withSuccessors

@@ -1,5 +1,7 @@
 import { snapshotBlocker } from '../../../../machines/backup/candidates.ts';
+import { lineageOfNodes, withoutOtherClusters } from '../../../../machines/backup/copies.ts';
 import { type History, historiesOfLineage } from '../../../../machines/backup/histories.ts';
+import type { Nodes } from '../../../../machines/backup/owners.ts';
 import type { RestoreRequest } from '../../../../machines/backup/planner/types.ts';
 import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
 import type { OfferedPoint } from '../../../../machines/backup/snapshot-facts.ts';
@@ -30,12 +32,14 @@ const maxNamedPoints = 3;
 export function restoreTargetFor(
   lineage: string | null,
   { listing }: BackupReader,
+  nodes?: Nodes,
 ): RestoreRequester {
   const isStored = lineage !== null && hasLineage(listing.entries, lineage);
   return {
     lineages: isStored ? [lineage] : [],
     isLineageCertain: isStored,
     etcdVersion: anyEtcdVersion,
+    ...(nodes && { nodes }),
   };
 }
 
@@ -54,7 +58,8 @@ export async function bestRestorablePoint(
 ): Promise<RestorablePoint | null> {
   const latest = await pointFor({ kind: 'latest' }, backup, requester);
   if (latest !== null) return latest;
-  const { entries } = backup.listing;
+  const all = backup.listing.entries;
+  const entries = withoutOtherClusters(all, ownLineageIn(all, requester) ?? '');
   const histories = historiesLatestFirst(entries, requester.lineages, clientUrls);
   const [end] = await endsOf(histories, backup, { requester, count: 1 });
   if (end !== undefined) return end;
@@ -75,7 +80,7 @@ export async function pointInsteadOfLatest(
   const works = async (one: RestoreRequester) =>
     (await backup.plan({ kind: 'latest' }, one)).kind === 'plan';
   // `e2d restore` knows only the node's lineage, and not the snapshot that the node saw last.
-  const command = restoreTargetFor(requester.lineages[0] ?? null, backup);
+  const command = restoreTargetFor(requester.lineages[0] ?? null, backup, requester.nodes);
   if ((await works(requester)) && (await works(command))) return null;
   const point = await bestRestorablePoint(backup, requester);
   if (point === null) return null;
@@ -92,8 +97,14 @@ export async function newerRestorablePoints(
   backup: BackupReader,
   requester: RestoreRequester,
 ): Promise<readonly RestorablePoint[]> {
-  const { entries } = backup.listing;
   const { entry } = chosen;
+  const all = backup.listing.entries;
+  // S33: nothing is given up of a cluster that is neither the requester's nor the chosen one.
+  const sides = [ownLineageIn(all, requester), isE2dEntry(entry) ? entry.record.lineage : null];
+  const kept = sides.flatMap((side) =>
+    side === null ? [] : [new Set(withoutOtherClusters(all, side))],
+  );
+  const entries = all.filter((one) => kept.length === 0 || kept.some((side) => side.has(one)));
   const hasChosen = ({ snapshots }: History) => snapshots.some(({ id }) => id === entry.id);
   const lived = isE2dEntry(entry) ? historiesOfLineage(entries, entry.record.lineage) : [];
   const earlier = new Set(lived.slice(lived.findIndex(hasChosen) + 1).map(idOf));
@@ -110,6 +121,15 @@ export async function newerRestorablePoints(
     (end) =>
       !own.some(({ id }) => id === end.entry.id) || (end.revision ?? 0) > (chosen.revision ?? 0),
   );
+}
+
+/** Returns the stored lineage that the requester remembers, or else the one that it matches. */
+export function ownLineageIn(
+  entries: readonly SnapshotEntry[],
+  { lineages, lastSeen, nodes }: RestoreRequester,
+): string | null {
+  const remembered = [...lineages, ...(lastSeen ? [lastSeen.lineage] : [])];
+  return remembered.find((one) => hasLineage(entries, one)) ?? lineageOfNodes(entries, nodes);
 }
 
 /** Describes a point for a message: `revision 25 of lineage L`. */

@@ -41,6 +41,9 @@ export const snapshotRecordSchema = z.object({
       leftBehind: z.string().exactOptional(),
     })
     .nullable(),
+  lineageSinceMs: z.int().exactOptional(),
+  clusterId: z.string().exactOptional(),
+  gossipLabel: z.string().nullable().exactOptional(),
   external: z
     .object({
       clusterId: z.string(),

@@ -29,6 +29,7 @@ import { BackupReader } from '../listing/backup-reader.ts';
 import { metaKey, recordKey, UPLOAD_MARKER_FILE, uploadMarkerSchema } from '../listing/layout.ts';
 import { ObjectReader } from '../listing/object-reader.ts';
 import type { Catalogue, Listing } from '../listing/read-catalogue.ts';
+import { mayBeUnnoticedCopy } from './unnoticed-copy.ts';
 
 export interface PruneRequest extends Omit<RetentionRequest, 'entries'> {
   /** Without its key, a change log cannot replace any snapshot, so more are kept. */
@@ -168,10 +169,11 @@ async function planPruning(
   const latest = snapshotsByLineage(listing.entries).get(lineage)?.[0]?.record.retention;
   const given = (request.asLatest && latest) || request.policy;
   const isWanted = request.prunesAncestors ?? given.prunesAncestors ?? false;
+  const mayBeCopy = isWanted && (await mayBeUnnoticedCopy(objects, listing.entries, request));
   // S1: a snapshot that cannot be read now may show that an ancestor is still running.
   const policy = {
     ...given,
-    prunesAncestors: isWanted && listing.unknown.every(({ isBroken }) => isBroken),
+    prunesAncestors: isWanted && listing.unknown.every(({ isBroken }) => isBroken) && !mayBeCopy,
   };
   const entries = isWanted
     ? await withLaterChanges(objects, listing.entries, { signal })
@@ -191,7 +193,9 @@ async function planPruning(
   const plan = planRetention({ ...retention, times: backup.contents.times });
   const isWaiting =
     isWanted && ancestors.length === 0 && endedAncestorsOf(entries, lineage).length > 0;
-  const waiting = `Earlier lineages are kept until lineage ${lineage} has passed a restore test, and all snapshots can be read (S6).`;
+  const waiting = mayBeCopy
+    ? 'Earlier lineages are kept for the first five minutes after a restore on other machines, in case their cluster is still running (S33).'
+    : `Earlier lineages are kept until lineage ${lineage} has passed a restore test, and all snapshots can be read (S6).`;
   return {
     plan,
     backup,

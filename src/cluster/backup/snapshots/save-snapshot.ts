@@ -43,6 +43,7 @@ export type SnapshotDescription = Pick<
   | 'lineage'
   | 'parent'
   | 'external'
+  | 'gossipLabel'
   | 'requiredSize'
   | 'usersMark'
   | 'settings'
@@ -241,12 +242,19 @@ function recordOf(
 ): SnapshotRecord {
   const { revision, raftTerm, raftAppliedIndex: raftIndex } = status;
   const position = { revision, raftTerm, raftIndex };
+  const previous = past.newest?.record;
+  const { clusterId = previous?.clusterId } = status;
+  const { gossipLabel = previous?.gossipLabel } = describe;
+  const lineageSinceMs = previous === undefined ? takenAtMs : previous.lineageSinceMs;
   return {
     version: 1,
     id,
     takenAt: utcSeconds(takenAtMs),
     lineage: describe.lineage,
     parent: describe.parent,
+    ...(lineageSinceMs !== undefined && { lineageSinceMs }),
+    ...(clusterId !== undefined && { clusterId }),
+    ...(gossipLabel !== undefined && { gossipLabel }),
     ...(describe.external && { external: describe.external }),
     ...position,
     ordinal: ordinalAfter(past, position),

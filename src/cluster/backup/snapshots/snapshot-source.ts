@@ -16,7 +16,8 @@ export interface SnapshotSource {
 export type SourceStatus = Pick<
   MemberStatus,
   'revision' | 'raftTerm' | 'raftAppliedIndex' | 'version'
->;
+> &
+  Partial<Pick<MemberStatus, 'clusterId'>>;
 
 export interface HashKv {
   /** The revision that the hash covers. */

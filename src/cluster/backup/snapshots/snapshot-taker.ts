@@ -69,7 +69,8 @@ export class SnapshotTaker {
     const { raftAppliedIndex: raftIndex, ...status } = await request.endpoint.status({ signal });
     const { members } = await request.endpoint.memberList({ signal });
     const encryptionKeyId = snapshots.encryptionKey?.id ?? null;
-    const currentState = { ...status, raftIndex, members, encryptionKeyId };
+    const { gossipLabel } = request;
+    const currentState = { ...status, raftIndex, members, encryptionKeyId, gossipLabel };
     const current = newestIfCurrent(lineageState, currentState);
     if (current !== null && current.id !== request.replaces) {
       this.#deps.changes.noteSnapshot(current);

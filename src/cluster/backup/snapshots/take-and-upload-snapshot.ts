@@ -23,7 +23,7 @@ import type { OnProgress } from './snapshot-source.ts';
 export interface TakeRequest
   extends Pick<
     SnapshotRequest,
-    'trigger' | 'lineage' | 'requiredSize' | 'endpoint' | 'machines' | 'external'
+    'trigger' | 'lineage' | 'requiredSize' | 'endpoint' | 'machines' | 'external' | 'gossipLabel'
   > {
   readonly clock: Pick<Clock, 'wallTime'>;
   readonly environment?: SaveEnvironment | undefined;
@@ -64,6 +64,7 @@ export async function takeAndUploadSnapshot(
       lineage,
       parent: cluster.parent ?? null,
       ...(external && { external: originOf(seen.entries, lineage, external) }),
+      ...(request.gossipLabel !== undefined && { gossipLabel: request.gossipLabel }),
       requiredSize: request.requiredSize,
       ...(usersMark === null ? {} : { usersMark }),
       ...(cluster.settings && { settings: { flags: cluster.settings.flags } }),

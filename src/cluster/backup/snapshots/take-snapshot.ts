@@ -11,14 +11,17 @@ import { requireBackupStore } from '../require-backup-store.ts';
  * cluster has writes after the revision `endsAt`.
  */
 export async function takeSnapshot(
-  { host, endpoints }: Pick<NodeResources<SnapshotHost>, 'host' | 'endpoints'>,
+  { host, endpoints, config }: Pick<NodeResources<SnapshotHost>, 'host' | 'endpoints' | 'config'>,
   { endpoints: urls, clusterId, endsAt, ...request }: NodeEffects['takeSnapshot']['input'],
   signal: AbortSignal,
 ): Promise<TakenSnapshot> {
   const manager = requireBackupStore(host);
   const candidates = urls.map((url) => endpoints.at(url));
   const endpoint = await firstWithQuorum(clusterId, candidates, { signal, timeoutMs: 1_000 });
-  const taken = await manager.take({ ...request, endpoint }, signal);
+  const taken = await manager.take(
+    { ...request, endpoint, gossipLabel: config.gossipLabel },
+    signal,
+  );
   if (endsAt !== undefined && taken.revision > endsAt) throw writesAfterCopyError(endsAt);
   return taken;
 }

@@ -1,6 +1,8 @@
+import type { Nodes } from '../../../../machines/backup/owners.ts';
 import type { RestorePlan } from '../../../../machines/backup/planner/types.ts';
 import { ownDataId } from '../../../../machines/backup/snapshot-id.ts';
 import type { BootstrapPlan } from '../../../../machines/facts.ts';
+import { createEndpointPool } from '../../../adapters/etcd/client/endpoint-pool.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import { runWithPlan } from '../../../cluster/backup/change-log/follow-plan.ts';
 import { BackupReader } from '../../../cluster/backup/listing/backup-reader.ts';
@@ -16,6 +18,7 @@ import {
 import type { ChosenSnapshot, SnapshotChoiceRequest } from '../../../cluster/restore/host.ts';
 import { RepeatedFailure } from '../../../cluster/restore/repeated-failure.ts';
 import type { ClusterPeer } from '../../../cluster/restore/restore-peers.ts';
+import { askClientPorts } from '../../../cluster/restore/running-original.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { keyspaceOnDisk } from '../etcd/keyspace-stream.ts';
 import type { E2dProcess } from '../machine.ts';
@@ -35,7 +38,7 @@ interface FetchedSnapshot {
 
 /** Chooses the snapshot to restore, as the real host does. */
 export async function chooseRestoreSource(
-  { order, lineages, foundFit }: SnapshotChoiceRequest,
+  { order, lineages, foundFit, nodes }: SnapshotChoiceRequest,
   context: RestoreContext,
 ): Promise<FetchedSnapshot> {
   if (order?.kind === 'rebuild' && order.snapshotId === null) {
@@ -48,7 +51,7 @@ export async function chooseRestoreSource(
     const choice = { id: ownDataId(data.memberId), sha256, revision };
     return { choice: { choice, passedOver: [] }, keyspace };
   }
-  const { listing, contents } = await listBackupStore(lineages, context);
+  const { listing, contents } = await listBackupStore(lineages, context, nodes);
   const { data: localData, state } = context.e2dProcess.machine.disk;
   const choice = await chooseFromListing(order, {
     ...listing,
@@ -57,6 +60,7 @@ export async function chooseRestoreSource(
       localData !== null && state === 'readable' ? keyspaceOnDisk(localData).revision : 0,
     failure: failureOf(context.e2dProcess),
     membersIn: async () => [],
+    askMember: (member) => askMember(member, context),
     refuseWhileAnswering: (members) => refuseWhileMembersAnswer(members, context),
   });
   return { choice, keyspace: contentOf(choice.choice.id, contents) };
@@ -75,18 +79,24 @@ function failureOf(e2dProcess: E2dProcess): RepeatedFailure {
 export async function fetchAhead(
   lineages: readonly string[],
   context: RestoreContext,
+  nodes?: Nodes,
 ): Promise<{ readonly id: string; readonly keyspace: Keyspace } | null> {
-  const { listing, contents } = await listBackupStore(lineages, context);
+  const { listing, contents } = await listBackupStore(lineages, context, nodes);
   const id = await findUsableSnapshot(listing);
   return id === null ? null : { id, keyspace: contentOf(id, contents) };
 }
 
 /** Lists the backup store. `contents` collects the opened snapshots by ID. */
-async function listBackupStore(lineages: readonly string[], context: RestoreContext) {
+async function listBackupStore(
+  lineages: readonly string[],
+  context: RestoreContext,
+  nodes?: Nodes,
+) {
   const contents = new Map<string, Keyspace>();
   const { snapshots, ...requester } = await requireBackupStore(context).openForRestore(
     lineages,
     context.signal,
+    nodes,
   );
   const backup = await BackupReader.open(snapshots, context);
   const listing: ListingDeps = {
@@ -156,6 +166,12 @@ async function refuseWhileMembersAnswer(
       throw new E2dError(`Member ${id} is still reachable.`, { code: 'E2D_DATA_AT_STAKE' });
     }
   }
+}
+
+function askMember(member: ClusterPeer, { e2dProcess, signal }: RestoreContext) {
+  const { address, world } = e2dProcess.machine;
+  const pool = createEndpointPool({}, (url) => world.etcd.endpoint(address, url));
+  return askClientPorts(pool, signal)(member).finally(() => pool.close());
 }
 
 function accessOf({ e2dProcess }: RestoreContext): StoreAccess {

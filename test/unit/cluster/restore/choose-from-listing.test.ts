@@ -27,6 +27,7 @@ function store(damaged: readonly string[], foundFit: readonly string[] | null = 
         throw new E2dError('It is damaged.', { code: 'E2D_SNAPSHOT_CORRUPT' });
       return { choice: { id, sha256: 'b'.repeat(64), revision: 1 }, passedOver: [] };
     },
+    askMember: async () => [],
     membersIn: async () => [],
     refuseWhileAnswering: async () => undefined,
   };

@@ -77,10 +77,10 @@ test('refuses a rebuild if quorum is back, even if only at the second check', as
 });
 
 describe('a member of a lost cluster', () => {
-  const checkAbsence = async (status: () => Promise<unknown>) => {
+  const checkAbsence = async (status: (options: object) => Promise<unknown>, others = {}) => {
     const { resources } = await nodeOn({});
     const endpoints = scriptedPool(
-      scriptedEndpoint('http://10.0.0.9:2379', { status: status as never }),
+      scriptedEndpoint('http://10.0.0.9:2379', { status: status as never, ...others }),
     );
     const former = [{ id: 'm9', peerUrl: 'http://10.0.0.9:2380' }];
     return confirmAbsence(former, { ...resources, endpoints }, new AbortController().signal);
@@ -101,5 +101,19 @@ describe('a member of a lost cluster', () => {
     ['another member has its address', async () => ({ memberId: 'm1' })],
   ])('counts as absent if %s', async (_, status) => {
     await expect(checkAbsence(status)).resolves.toBeNull();
+  });
+
+  test('S33: a stranger that asks for a user gets no password, and is told by its members', async () => {
+    const calls: object[] = [];
+    const status = (options: object) => {
+      calls.push(options);
+      return refusing('unauthenticated', 'no user')();
+    };
+    const memberList = async (options: object) => {
+      calls.push(options);
+      return { members: [{ id: 'm1' }] };
+    };
+    await expect(checkAbsence(status, { memberList })).resolves.toBeNull();
+    expect(calls).toMatchObject([{ isAnonymous: true }, { isAnonymous: true }]);
   });
 });

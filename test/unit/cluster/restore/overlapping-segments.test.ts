@@ -30,6 +30,7 @@ async function storedTwice(damaged: readonly (readonly [number, number])[]) {
     foundFit: null,
     ownRevision: 0,
     failure: new RepeatedFailure(),
+    askMember: async () => [],
     membersIn: async () => [],
     refuseWhileAnswering: async () => undefined,
     admit: async ({ entry: { id }, ranges }) => {

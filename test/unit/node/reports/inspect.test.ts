@@ -73,6 +73,8 @@ describe('the report', () => {
       'member.active.succession.established': 3_606_000,
       'control-store.active': 3_606_980,
       'control-store.active.left': 3_606_980,
+      'backup.active.aliveRecords': 3_606_980,
+      'backup.active.aliveRecords.idle': 3_606_980,
       'backup.active.changeLog': 3_606_980,
       'backup.active.changeLog.idle': 3_606_980,
       'k8s-endpoints.active': 3_606_980,

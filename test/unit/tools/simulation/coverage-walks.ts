@@ -3,7 +3,7 @@ import type { ChangeOutcome } from '../../../../machines/membership/effects.ts';
 import { votersKeyOf } from '../../../../machines/quorum.ts';
 import { autoScalingWalks } from '../../../support/auto-scaling-walks.ts';
 import { backupOnlyWalks } from '../../../support/backup-only-walks.ts';
-import { backupWalks } from '../../../support/backup-walks.ts';
+import { backupWalks, seesCopy } from '../../../support/backup-walks.ts';
 import {
   acknowledgedBootstrapRun,
   acknowledgedRollbackRun,
@@ -339,6 +339,10 @@ export const walks: Readonly<Record<string, () => ChartRun>> = {
   'a survivor makes way for the cluster that was built anew': () =>
     superseded().done('stopEtcd', null, 'stopOldEtcd'),
   'the etcd of a survivor that makes way does not end': () => superseded().fails('stopOldEtcd'),
+  'an original records that it is alive': () =>
+    seesCopy().elapse('aliveConfirmation').done('recordAlive', null),
+  'it cannot record that': () => seesCopy().elapse('aliveConfirmation').fails('recordAlive'),
+  'another node has recorded that': () => seesCopy().send(probed()),
   'the gossip key file holds another key': () => {
     const reading = { inFile: ['b'], inUse: ['a'], warnings: [], problem: null };
     const run = settledVoter().send({ type: 'gossipKeys.read', atMs: 0, reading });

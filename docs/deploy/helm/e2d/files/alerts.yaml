@@ -122,6 +122,10 @@ groups:
         for: 1d
         labels: { severity: warning }
         annotations: { summary: "No backup has ever passed a restore test." }
+      - alert: E2dBackupStoreShared
+        expr: max by (job, cluster) (e2d_backup_store_other_clusters) > 0
+        labels: { severity: warning }
+        annotations: { summary: "Another cluster uses this cluster's backup store. Run \"e2d status\" to see which." }
       - alert: E2dRetentionRefuses
         expr: max by (job, cluster) (e2d_snapshot_retention_refused) == 1
         for: 1d

@@ -75,6 +75,12 @@ describe.each([
     return (await cluster.member(0).log()).match(pattern)?.length ?? Number.NaN;
   }
 
+  test('S33: an anonymous call sends no password, even if etcd asks for a user', async () => {
+    const { etcd, logins } = await newUser('secret');
+    await expect(etcd.get('/a', { isAnonymous: true })).rejects.toThrow(/user/);
+    expect(logins).toEqual([]);
+  });
+
   const signal = new AbortController().signal;
   const calls: Record<string, (etcd: EtcdEndpoint) => Promise<unknown>> = {
     read: (etcd) => etcd.get('/a'),

@@ -1,0 +1,79 @@
+import { largest } from '../largest.ts';
+import { childrenOf, lastLineages } from './lineages.ts';
+import type { SnapshotEntry } from './snapshot-entry.ts';
+import { isE2dEntry } from './snapshot-order.ts';
+
+/**
+ * S33: states that the cluster of `lineage` had quorum after it saw `other` in the backup store.
+ * The other cluster answers with the next number, and so on while both run. No clock is involved.
+ */
+export interface AliveRecord {
+  readonly lineage: string;
+  readonly other: string;
+  readonly number: number;
+}
+
+/** The alive records that one read of the backup store calls for. */
+export interface DueAliveRecords {
+  readonly records: readonly AliveRecord[];
+  /** When the backup store was read, on the monotonic clock. */
+  readonly readAtMs: number;
+}
+
+/** The name is the whole record. Older releases ignore objects that are nested this deeply. */
+export function aliveRecordKey({ lineage, other, number }: AliveRecord): string {
+  return `e2d.alive/${lineage}/${other}/${number}`;
+}
+
+export function parseAliveRecordKey(key: string): AliveRecord | null {
+  const [, lineage, other, number] = /^e2d\.alive\/([^/]+)\/([^/]+)\/(\d{1,15})$/.exec(key) ?? [];
+  return lineage && other && lineage !== other ? { lineage, other, number: Number(number) } : null;
+}
+
+/** Sets `aliveAfter` on the snapshots of the lineages that have written alive records. */
+export function withAliveRecords(
+  entries: readonly SnapshotEntry[],
+  records: readonly AliveRecord[],
+): readonly SnapshotEntry[] {
+  return entries.map((entry) => {
+    if (!isE2dEntry(entry)) return entry;
+    const own = records.filter(({ lineage }) => lineage === entry.record.lineage);
+    const aliveAfter = [...new Set(own.map(({ other }) => other))];
+    return aliveAfter.length === 0 ? entry : { ...entry, aliveAfter };
+  });
+}
+
+/** Returns the number of the last record of a lineage about another, or 0 if there is none. */
+export function lastAliveNumber(
+  records: readonly AliveRecord[],
+  { lineage, other }: Omit<AliveRecord, 'number'>,
+): number {
+  const matching = records.filter((one) => one.lineage === lineage && one.other === other);
+  return largest(matching.map(({ number }) => number));
+}
+
+/**
+ * Returns the records that a running cluster has to write: a first one about each lineage that was
+ * restored from it or that may still be running, and an answer to each record about itself.
+ */
+export function dueAliveRecords(
+  {
+    entries,
+    alive,
+  }: { readonly entries: readonly SnapshotEntry[]; readonly alive: readonly AliveRecord[] },
+  lineage: string,
+): readonly AliveRecord[] {
+  const external = entries.filter(isE2dEntry).filter(({ record }) => record.external);
+  const isExternal = (name: string) => external.some(({ record }) => record.lineage === name);
+  const asking = alive.filter(({ other }) => other === lineage).map((one) => one.lineage);
+  const others = new Set([...childrenOf(entries, lineage), ...lastLineages(entries), ...asking]);
+  // Until its first snapshot, a restored cluster would take its own parent for another cluster.
+  if (!entries.some((one) => isE2dEntry(one) && one.record.lineage === lineage)) return [];
+  return [...others].flatMap((other) => {
+    // Several copies of `e2d backup` may write the backup of one cluster.
+    if (other === lineage || (isExternal(lineage) && isExternal(other))) return [];
+    const theirs = lastAliveNumber(alive, { lineage: other, other: lineage });
+    const isDue = theirs >= lastAliveNumber(alive, { lineage, other });
+    return isDue ? [{ lineage, other, number: theirs + 1 }] : [];
+  });
+}

@@ -1,0 +1,48 @@
+import { isListedAt } from '../quorum.ts';
+import type { E2dEntry } from './snapshot-order.ts';
+
+/** The nodes that are looking for a backup to restore. */
+export interface Nodes {
+  /** Null if they have none. */
+  readonly gossipLabel: string | null;
+  readonly peerUrls: readonly string[];
+}
+
+/** The snapshots of one lineage, newest first. They record the cluster that owns it. */
+type Snapshots = readonly E2dEntry[];
+
+/** Returns null for a cluster without a label, and undefined if its snapshots do not say. */
+export function labelOf([newest]: Snapshots): string | null | undefined {
+  return newest?.record.gossipLabel;
+}
+
+/** S33: tells whether the nodes have a lineage's label, or are all at its members' addresses. */
+export function isOwnedBy(snapshots: Snapshots, { gossipLabel, peerUrls }: Nodes): boolean {
+  const members = snapshots[0]?.record.members ?? [];
+  const isMember = (url: string) => members.some((member) => isListedAt(member, url));
+  const hasLabel = gossipLabel !== null && labelOf(snapshots) === gossipLabel;
+  return hasLabel || (peerUrls.length > 0 && peerUrls.every(isMember));
+}
+
+/** S1: earlier releases did not record the label, so their lineages may have any. */
+export function mayBeOwnedBy(snapshots: Snapshots, nodes: Nodes): boolean {
+  const mayHaveLabel = nodes.gossipLabel !== null && labelOf(snapshots) === undefined;
+  return mayHaveLabel || isOwnedBy(snapshots, nodes);
+}
+
+/** S33: tells whether two lineages have different labels, or no address in common. */
+export function haveOtherOwners(a: Snapshots, b: Snapshots): boolean {
+  const labels = [labelOf(a), labelOf(b)];
+  if (!labels.includes(undefined) && labels[0] !== labels[1]) return true;
+  const urlsOf = (snapshots: Snapshots) => [
+    ...new Set(snapshots.flatMap(({ record }) => record.members.flatMap((one) => one.peerUrls))),
+  ];
+  const peerUrls = urlsOf(a);
+  return !urlsOf(b).some((url) => isListedAt({ peerUrls }, url));
+}
+
+/** Describes the cluster that took a snapshot: `n1 at http://10.0.0.1:2380 (gossip label prod)`. */
+export function describeOwner({ record: { members, gossipLabel } }: E2dEntry): string {
+  const names = members.map(({ name, id, peerUrls }) => `${name || id} at ${peerUrls[0]}`);
+  return `${names.toSorted().join(', ')}${gossipLabel ? ` (gossip label ${gossipLabel})` : ''}`;
+}

@@ -1,0 +1,34 @@
+import { endedAncestorsOf } from '../../../../machines/backup/lineages.ts';
+import { haveOtherOwners } from '../../../../machines/backup/owners.ts';
+import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
+import { snapshotsByLineage } from '../../../../machines/backup/snapshot-order.ts';
+import type { Bounds, ObjectStore } from '../../../adapters/object-stores/object-store.ts';
+import { ShutdownLog } from '../../shutdown/shutdown-log.ts';
+
+/** An original needs up to two minutes to notice a copy, and to record that it is alive. */
+const noticeMs = 5 * 60_000;
+
+/**
+ * S33: tells whether a cluster was restored on other machines so recently that its original may
+ * not have noticed yet. An original whose shutdown record was claimed has certainly ended (S29).
+ */
+export async function mayBeUnnoticedCopy(
+  objects: ObjectStore,
+  entries: readonly SnapshotEntry[],
+  { lineage, nowMs, signal }: Bounds & { readonly lineage: string; readonly nowMs: number },
+): Promise<boolean> {
+  const byLineage = snapshotsByLineage(entries);
+  let later = byLineage.get(lineage) ?? [];
+  for (const ancestor of endedAncestorsOf(entries, lineage)) {
+    const sinceMs = later[0]?.record.lineageSinceMs;
+    // A clock that was far ahead must not stop retention for as long.
+    if (sinceMs === undefined || Math.abs(nowMs - sinceMs) >= noticeMs) return false;
+    const earlier = byLineage.get(ancestor) ?? [];
+    if (haveOtherOwners(later, earlier)) {
+      const { claim } = await new ShutdownLog(objects, ancestor, { signal }).latest();
+      if (claim?.by !== 'new-machines') return true;
+    }
+    later = earlier;
+  }
+  return false;
+}

@@ -1,0 +1,125 @@
+import { lineageOfNodes } from '../../../machines/backup/copies.ts';
+import { lineagesSince } from '../../../machines/backup/lineages.ts';
+import { isOwnedBy } from '../../../machines/backup/owners.ts';
+import type { Requester } from '../../../machines/backup/planner/types.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import { isE2dEntry, snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import type { ClusterId, MemberId } from '../../../machines/facts.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
+import { deadline } from '../../base/clock/deadline.ts';
+import type { TlsFiles } from '../../base/config/node-config.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { probeMember } from '../recovery/probe-member.ts';
+import { type ClusterPeer, howToCopy } from './restore-peers.ts';
+
+const timeoutMs = 3_000;
+
+/** What an etcd at a member's address says about itself. */
+interface Answer {
+  readonly clusterId: ClusterId;
+  readonly memberIds: readonly MemberId[];
+}
+
+/** Returns the answers at a member's recorded addresses. Silence and errors give none. */
+export type AskMember = (member: ClusterPeer) => Promise<readonly Answer[]>;
+
+export interface RunningOriginal {
+  readonly lineage: string;
+  /** The names and addresses of the members that answered. */
+  readonly members: readonly string[];
+}
+
+/**
+ * S33: finds out whether the cluster of a snapshot is still running, so that its restore would
+ * start a second cluster on the same backup store.
+ */
+export async function findRunningOriginal(
+  chosen: SnapshotEntry,
+  entries: readonly SnapshotEntry[],
+  { seeker, askMember }: { readonly seeker: Seeker; readonly askMember: AskMember },
+): Promise<RunningOriginal | null> {
+  const checks = lastRecordsOf(chosen, entries, seeker).map(async (record) => {
+    const answers = await Promise.all(record.members.map(askMember));
+    const isOwn = (answer: Answer) => isAnswerOf(record, answer);
+    return { record, running: record.members.filter((_, at) => answers[at]?.some(isOwn)) };
+  });
+  const found = (await Promise.all(checks)).find(({ running }) => running.length > 0);
+  if (found === undefined) return null;
+  const names = found.running.map(({ name, id, peerUrls }) => `${name || id} at ${peerUrls[0]}`);
+  return { lineage: found.record.lineage, members: names };
+}
+
+export function runningOriginalError({ lineage, members }: RunningOriginal): E2dError {
+  return new E2dError(
+    `Refusing to start a second cluster on this backup store (S33). The cluster of lineage ` +
+      `${lineage} is still running: ${joinWithAnd(members)} answered.`,
+    {
+      code: 'E2D_RESTORE_REFUSED',
+      remedy: `Nothing was changed. ${howToCopy} To replace that cluster instead, stop its members first.`,
+    },
+  );
+}
+
+type Seeker = Pick<Requester, 'lineages' | 'nodes'>;
+
+/**
+ * Returns the newest records of the snapshot's lineage, and of those that continued it. Nodes that
+ * restore their own lineage do not ask the latter, because a copy must not block its original.
+ */
+function lastRecordsOf(
+  chosen: SnapshotEntry,
+  entries: readonly SnapshotEntry[],
+  { lineages, nodes }: Seeker,
+): readonly SnapshotRecord[] {
+  if (!isE2dEntry(chosen)) return [];
+  const { lineage } = chosen.record;
+  const byLineage = snapshotsByLineage(entries);
+  const since = lineagesSince(entries, lineage);
+  const isOwn =
+    [...lineages, lineageOfNodes(entries, nodes)].includes(lineage) ||
+    (nodes !== undefined && isOwnedBy(byLineage.get(lineage) ?? [], nodes));
+  // Of a long line of restores, only the last lineages can still be running.
+  const asked = new Set([lineage, ...(isOwn ? since.slice(0, 1) : since.slice(-maxLaterLineages))]);
+  return [...asked].flatMap((name) => byLineage.get(name)?.[0]?.record ?? []);
+}
+
+const maxLaterLineages = 4;
+
+/** Earlier releases recorded no cluster ID. Their member IDs are just as unique to a cluster. */
+function isAnswerOf(record: SnapshotRecord, { clusterId, memberIds }: Answer): boolean {
+  const recorded = record.clusterId ?? record.external?.clusterId;
+  if (recorded !== undefined) return clusterId === recorded;
+  return record.members.some(({ id }) => memberIds.includes(id));
+}
+
+/** Asks the client ports. Any machine may have these addresses by now, so e2d does not log in. */
+export function askClientPorts(endpoints: EndpointPool, signal: AbortSignal): AskMember {
+  const ask = async (url: string): Promise<readonly Answer[]> => {
+    const options = { signal, timeoutMs, isAnonymous: true };
+    const status = await endpoints
+      .at(url)
+      .status(options)
+      .catch(() => null);
+    signal.throwIfAborted();
+    return status === null ? [] : [{ clusterId: status.clusterId, memberIds: [status.memberId] }];
+  };
+  return async ({ clientUrls }) => (await Promise.all(clientUrls.map(ask))).flat();
+}
+
+/** Also asks the peer ports, which answer without a user even if authentication is on. */
+export function askAllPorts(
+  { endpoints, tls }: { readonly endpoints: EndpointPool; readonly tls: TlsFiles | null },
+  signal: AbortSignal,
+): AskMember {
+  const askClients = askClientPorts(endpoints, signal);
+  const askPeer = async (url: string): Promise<readonly Answer[]> => {
+    const probe = await probeMember(url, tls, deadline(timeoutMs, signal)).catch(() => null);
+    signal.throwIfAborted();
+    if (probe?.kind !== 'answered') return [];
+    return [{ clusterId: probe.clusterId, memberIds: probe.members.map(({ id }) => id) }];
+  };
+  return async (member) =>
+    (await Promise.all([askClients(member), ...member.peerUrls.map(askPeer)])).flat();
+}

@@ -1,0 +1,77 @@
+import type { Guard } from './guard.ts';
+
+const inCopies = (test: string) => ({ file: 'test/unit/machines/backup/copies.test.ts', test });
+const inChart = (test: string) => ({
+  file: 'test/unit/machines/backup/proving-alive.test.ts',
+  test,
+});
+const inRefusal = (test: string) => ({
+  file: 'test/unit/cluster/restore/running-original.test.ts',
+  test,
+});
+
+export const copyGuards: readonly Guard[] = [
+  {
+    id: 'S33-alive-original',
+    rule: 'S33',
+    guard: 'a lineage does not continue one that has recorded that it is alive',
+    prevents: 'An idle cluster that loses its disks restores the data of its copy.',
+    file: 'machines/backup/lineages.ts',
+    find: ' || isOriginAlive || isReplacedAlive',
+    without: '',
+    caughtBy: inCopies('nodes that remember their lineage get their own data'),
+  },
+  {
+    id: 'S33-all-addresses',
+    rule: 'S33',
+    guard: 'nodes match a lineage only by all their addresses',
+    prevents: 'One reused address decides which cluster is restored.',
+    file: 'machines/backup/owners.ts',
+    find: 'peerUrls.every(isMember)',
+    without: 'peerUrls.some(isMember)',
+    caughtBy: inCopies('only some addresses'),
+  },
+  {
+    id: 'S33-ran-together',
+    rule: 'S33',
+    guard: 'addresses count only between lineages that ran at the same time',
+    prevents: 'New machines at reused addresses restore a cluster that was replaced long ago.',
+    file: 'machines/backup/copies.ts',
+    find: 'name === match || alongside.includes(name)',
+    without: 'true',
+    caughtBy: inCopies('a lineage that may have ended'),
+  },
+  {
+    id: 'S33-steps-down',
+    rule: 'S33',
+    guard: 'a cluster that may step down writes no alive record',
+    prevents: 'Old machines that return for a moment turn the real cluster into a copy.',
+    file: 'machines/backup/proving-alive.ts',
+    find: ' && !mayStepDown(context)',
+    without: '',
+    caughtBy: inChart('may step down for a successor'),
+  },
+  {
+    id: 'S33-running-original',
+    rule: 'S33',
+    guard: 'an approved restore is refused while its cluster answers',
+    prevents: 'A second cluster starts on the backup store of a running one.',
+    file: 'src/cluster/restore/choose-from-listing.ts',
+    find: 'if (original !== null) throw runningOriginalError(original);',
+    without: '',
+    caughtBy: inRefusal('the node refuses an approved restore'),
+  },
+  {
+    id: 'S33-unnoticed-copy',
+    rule: 'S33',
+    guard: 'a cluster on other machines waits before it prunes its parent',
+    prevents: 'A copy deletes the backups of its original before that has noticed it.',
+    file: 'src/cluster/backup/retention/unnoticed-copy.ts',
+    find: "if (claim?.by !== 'new-machines') return true;",
+    without: '',
+    caughtBy: {
+      file: 'test/unit/cluster/backup/shared-store-watch.test.ts',
+      test: 'prunes nothing of its parent',
+    },
+  },
+];

@@ -1,0 +1,98 @@
+import { expect, test } from 'vitest';
+import { restoreTestKey } from '../../../../src/cluster/backup/listing/layout.ts';
+import { pruneStore } from '../../../../src/cluster/backup/retention/prune.ts';
+import {
+  SharedStoreWatch,
+  writeAliveRecords,
+} from '../../../../src/cluster/backup/shared-store-watch.ts';
+import { ShutdownLog } from '../../../../src/cluster/shutdown/shutdown-log.ts';
+import { second } from '../../../support/built-backup.ts';
+import { SharedStore, takenOn } from '../../../support/shared-store.ts';
+import { buildRestoreTest, defaultPolicy } from './listing/build-entries.ts';
+
+const { signal } = new AbortController();
+
+/** One node of a lineage, which reads the store and writes what is due. */
+function nodeOf(store: SharedStore, lineage: string, clock: { ms: number }) {
+  const watch = new SharedStoreWatch({ nowMs: () => clock.ms });
+  return {
+    warnings: () => watch.active.map(({ warning }) => warning),
+    async step() {
+      watch.note(await store.listing(), lineage);
+      await writeAliveRecords(store.objects, watch.due?.records ?? [], { signal });
+      watch.note(await store.listing(), lineage);
+    },
+  };
+}
+
+const aliveKeys = ({ objects }: SharedStore) =>
+  objects.keys.filter((key) => key.startsWith('e2d.alive/'));
+
+test('S33: both clusters warn while both run, and until five minutes after one has stopped', async () => {
+  const [store, clock] = [new SharedStore(), { ms: 0 }];
+  const [live, copy] = [nodeOf(store, 'live', clock), nodeOf(store, 'copy', clock)];
+  await copy.step();
+  expect([aliveKeys(store), copy.warnings()]).toEqual([[], []]);
+  for (; clock.ms <= 600_000; clock.ms += 60_000) {
+    await live.step();
+    await copy.step();
+    expect(live.warnings()).toEqual([
+      expect.stringMatching(/^a copy of this .*S33.* copy of b1 at/),
+    ]);
+    expect(copy.warnings()).toEqual([expect.stringMatching(/copied from .*S33.* live of a1 at/)]);
+    expect(aliveKeys(store)).toHaveLength(2);
+  }
+  await live.step();
+  const last = aliveKeys(store);
+  clock.ms += 300_000;
+  await live.step();
+  const restarted = nodeOf(store, 'live', clock);
+  await restarted.step();
+  expect([live.warnings(), restarted.warnings(), aliveKeys(store)]).toEqual([[], [], last]);
+
+  await nodeOf(store, 'copy', clock).step();
+  await live.step();
+  expect(live.warnings()).toHaveLength(1);
+});
+
+test('S33: the original warns again when a copy that never answers takes a snapshot', async () => {
+  const [store, clock] = [new SharedStore(), { ms: 0 }];
+  const live = nodeOf(store, 'live', clock);
+  await live.step();
+  clock.ms += 300_000;
+  store.snapshot(110, { lineage: 'copy', parent: store.copy.parent, ...takenOn(['b1']) });
+  expect(live.warnings()).toEqual([]);
+  await live.step();
+  expect(live.warnings()).toHaveLength(1);
+});
+
+test('S33: an unrelated lineage is asked once, and causes a warning only if it answers', async () => {
+  const [store, clock] = [new SharedStore({ copy: { parent: null } }), { ms: 0 }];
+  const live = nodeOf(store, 'live', clock);
+  await live.step();
+  await live.step();
+  expect([aliveKeys(store), live.warnings()]).toEqual([['e2d.alive/live/copy/1'], []]);
+  await nodeOf(store, 'copy', clock).step();
+  await live.step();
+  expect(live.warnings()).toEqual([expect.stringMatching(/^another cluster uses/)]);
+});
+
+test('S33: a restore on other machines prunes nothing of its parent until that could have objected', async () => {
+  const prunedWith = async (store: SharedStore, afterMs: number) => {
+    const proof = JSON.stringify(buildRestoreTest('proven'));
+    store.objects.put(restoreTestKey(store.copy.id, second(101)), proof);
+    const policy = { ...defaultPolicy, count: 1, prunesAncestors: true };
+    const request = { lineage: 'copy', policy, nowMs: second(100) + afterMs, dryRun: true, signal };
+    return (await pruneStore(store.view.catalogue, request)).removed.map(({ id }) => id);
+  };
+  const copy = { lineageSinceMs: second(100) };
+  const store = new SharedStore({ copy });
+  expect(await prunedWith(store, 120_000)).toEqual([]);
+  expect(await prunedWith(store, 300_000)).toEqual([store.live.id]);
+
+  const inPlace = new SharedStore({ copy: { ...copy, ...takenOn(['a1']) } });
+  expect(await prunedWith(inPlace, 1_000)).toEqual([store.live.id]);
+  const nodes = [{ nodeId: 'n', name: 'b1', peerUrl: 'http://b1:2380' }];
+  await new ShutdownLog(store.objects, 'live', { signal }).claim(1, { by: 'new-machines', nodes });
+  expect(await prunedWith(store, 1_000)).toEqual([store.live.id]);
+});
