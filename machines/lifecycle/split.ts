@@ -136,9 +136,11 @@ export function describeSplit({ own, other, yields }: Split): Advice & { readonl
   };
 }
 
-function keep(kept: Side, { names: on }: Side): Remedy {
+function keep(kept: Side, { names: on, size }: Side): Remedy {
+  // With its own flags, a single node would only create another cluster.
+  const flags = size === 1 ? ` with -n ${Math.max(kept.size, 3)} and --bootstrap-addrs` : '';
   const text =
     `To keep cluster ${kept.clusterId}, stop e2d on ${joinWithAnd(on)}. Then run "e2d reset" ` +
-    'there, and start e2d with the -n and the peer addresses of that cluster.';
+    `there, and start e2d again${flags}.`;
   return { kind: 'command', args: ['reset'], offline: true, text, on };
 }

@@ -79,13 +79,13 @@ describe('S33: two clusters with one gossip label', () => {
     await growFromEmptyVolume();
     await awaitRemedies(second, 'awaitingOperator', /same gossip label/);
     await awaitRemedies(third, 'awaitingOperator', /same gossip label/);
-    const [keepServing] = await awaitRemedies(first, 'running', /n2 and n3/);
+    const [, keepOld] = await awaitRemedies(first, 'running', /n2 and n3/);
     expect(others.flatMap(({ etcdPids }) => etcdPids)).toEqual([]);
     expect(await readiness()).toEqual([ready, [], []]);
     expect(await second.movedAside()).toEqual([]);
 
-    await follow(keepServing);
-    expect(await third.gateway.list('/who')).toMatchObject([{ value: 'new' }]);
+    await follow(keepOld);
+    expect(await first.gateway.list('/who')).toMatchObject([{ value: 'old' }]);
   });
 
   test('S28: members that left a cluster which no longer exists name a remedy', async () => {
@@ -96,6 +96,7 @@ describe('S33: two clusters with one gossip label', () => {
     await awaitRemedies(third, 'awaitingOperator', /same gossip label/);
     const [keepServing] = await awaitRemedies(second, 'awaitingOperator', /n2 and n3/);
     await follow(keepServing);
+    expect(await third.gateway.list('/who')).toMatchObject([{ value: 'new' }]);
   });
 
   test('a single node that took a member’s address is not ready, also after a restart', async () => {
@@ -107,6 +108,7 @@ describe('S33: two clusters with one gossip label', () => {
     await awaitRemedies(first, 'running', /same gossip label/);
     const [keepServing] = await awaitRemedies(second, 'running', /same gossip label/);
     expect(await readiness()).toEqual([[], ready, ready]);
+    expect(keepServing?.text).toContain('with -n 3 and --bootstrap-addrs');
     const pids = cluster.nodes.map(({ etcdPid }) => etcdPid);
     expect((await first.run('status', '--check')).code).toBe(3);
     expect(first.log).toContain('"news":"cluster.split"');
