@@ -1,18 +1,27 @@
-import type { NodeContext } from '../context.ts';
-import type { ClusterId, Peer } from '../facts.ts';
+import type { OwnData } from '../disk-facts.ts';
+import type { ClusterId, Identity, MembersObservation, Peer } from '../facts.ts';
 import { joinWithAnd } from '../join-with-and.ts';
 import { hashesHaveAddress } from '../member-hashes.ts';
 import { hasData } from '../membership/liveness.ts';
+import type { NodeSettings } from '../node/settings.ts';
+import type { OwnProbe } from '../probe-facts.ts';
 import { isListedAt, isSameAddress, runsWithQuorum } from '../quorum.ts';
 import { type Advice, advise, type Remedy, takeAction } from '../remedy.ts';
 import { rivalsOf } from './rival-clusters.ts';
 
+/** What a chart must read, besides the cluster facts, to call `splitOf`. */
 export const splitFacts = ['data', 'strangers', 'servingStrangers'] as const;
 
-type SplitFacts = Pick<
-  NodeContext,
-  'settings' | 'identity' | 'peers' | 'probe' | 'observation' | (typeof splitFacts)[number]
->;
+interface SplitFacts {
+  readonly settings: NodeSettings;
+  readonly identity: Identity;
+  readonly data: OwnData;
+  readonly peers: readonly Peer[];
+  readonly strangers: readonly Peer[];
+  readonly servingStrangers: readonly ClusterId[] | undefined;
+  readonly probe: OwnProbe | null;
+  readonly observation: MembersObservation | null;
+}
 
 /** One of the two clusters of a split. */
 interface Side {
