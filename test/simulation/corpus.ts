@@ -3,6 +3,34 @@ import { z } from 'zod';
 import type { Scenario } from '../../src/tools/simulation/draw.ts';
 import { faultKinds } from '../../src/tools/simulation/faults.ts';
 
+const faultsSchema = z.array(
+  z.object({
+    kind: z.enum(faultKinds),
+    atMs: z.number().nonnegative(),
+    forMs: z.number().nonnegative(),
+    machines: z.array(z.int().nonnegative()).min(1),
+    strength: z.number().min(0).lt(1),
+  }),
+);
+
+const secondSchema = z.discriminatedUnion('kind', [
+  z.object({
+    kind: z.literal('copy'),
+    size: z.union([z.literal(1), z.literal(3)]),
+    gossipLabel: z.string().exactOptional(),
+    reaches: z.enum(['always', 'after-restore', 'never']),
+    isOriginalIdle: z.boolean(),
+    prunesAncestors: z.boolean(),
+    overlapMs: z.int().positive().nullable(),
+    stops: z.boolean(),
+    losses: z.array(
+      z.object({ of: z.enum(['original', 'copy']), strength: z.number().min(0).lt(1) }),
+    ),
+    faults: faultsSchema,
+  }),
+  z.object({ kind: z.literal('old-volumes'), wasShrunk: z.boolean(), faults: faultsSchema }),
+]);
+
 const scenarioSchema: z.ZodType<Scenario, unknown> = z.object({
   seed: z.int().nonnegative(),
   draft: z.object({
@@ -12,6 +40,7 @@ const scenarioSchema: z.ZodType<Scenario, unknown> = z.object({
     maxRemovalsPerHour: z.int().nonnegative(),
     bootstrapTimeoutMs: z.int().positive(),
     onExit: z.enum(['stop-etcd', 'keep-etcd']),
+    gossipLabel: z.string().exactOptional(),
     snapshots: z
       .object({
         intervalMs: z.int().positive(),
@@ -26,15 +55,8 @@ const scenarioSchema: z.ZodType<Scenario, unknown> = z.object({
       .nullable()
       .default(null),
   }),
-  faults: z.array(
-    z.object({
-      kind: z.enum(faultKinds),
-      atMs: z.number().nonnegative(),
-      forMs: z.number().nonnegative(),
-      machines: z.array(z.int().nonnegative()).min(1),
-      strength: z.number().min(0).lt(1),
-    }),
-  ),
+  faults: faultsSchema,
+  second: secondSchema.exactOptional(),
 });
 
 /** What once failed: the whole scenario, since a seed means another one when the draw changes. */

@@ -4,7 +4,7 @@ import { Coverage, type CoverageData } from '../../tools/simulation/coverage.ts'
 import { type CampaignTotals, renderCoveragePage } from '../../tools/simulation/coverage-page.ts';
 import { drawScenario } from '../../tools/simulation/draw.ts';
 import type { FaultKind } from '../../tools/simulation/faults.ts';
-import { failureLines, faultLines, remedyLines } from '../../tools/simulation/report-failure.ts';
+import { failureLines, remedyLines, scenarioLines } from '../../tools/simulation/report-failure.ts';
 import {
   type Outcome,
   runScenario,
@@ -30,7 +30,7 @@ async function runOne(seed: number, invocation: Invocation): Promise<number> {
     const plain = { ...result, coverage: withoutSamples(result.coverage) };
     terminal.out(`${JSON.stringify(plain, null, 2)}\n`);
   } else {
-    terminal.out(`${[`Faults of seed ${seed}:`, ...faultLines(scenario.faults), ''].join('\n')}`);
+    terminal.out(`${[`Faults of seed ${seed}:`, ...scenarioLines(scenario), ''].join('\n')}`);
     terminal.out(
       `${(hasFailed(result) ? failureLines(result) : [...remedyLines(result), passedMessage(result)]).join('\n')}\n`,
     );
@@ -76,7 +76,7 @@ async function shrinkAndReport(failed: ScenarioResult, terminal: Terminal): Prom
   if (terminal.errIsTerminal) terminal.err('\r\u001b[K', 'styled');
   const lines = [
     `Reduced to ${scenario.faults.length} faults that violate the same rule, in ${runs} runs:`,
-    ...faultLines(scenario.faults),
+    ...scenarioLines(scenario),
     ...failureLines(result).slice(1, -1),
     'Entry for test/simulation/corpus.json:',
     JSON.stringify(scenario),
@@ -112,7 +112,7 @@ class CampaignSummary {
   readonly failed: ScenarioResult[] = [];
   readonly #results: Pick<
     ScenarioResult,
-    'seed' | 'size' | 'traceHash' | 'isWell' | 'outcome' | 'violations'
+    'seed' | 'size' | 'traceHash' | 'isWell' | 'outcome' | 'second' | 'violations'
   >[] = [];
   readonly #coverage = new Coverage();
   readonly #faults = new Map<FaultKind, number>();
@@ -132,8 +132,16 @@ class CampaignSummary {
   }
 
   add(result: ScenarioResult): void {
-    const { seed, size, traceHash, isWell, outcome, violations } = result;
-    this.#results.push({ seed, size, traceHash, isWell, outcome, violations });
+    const { seed, size, traceHash, isWell, outcome, second, violations } = result;
+    this.#results.push({
+      seed,
+      size,
+      traceHash,
+      isWell,
+      outcome,
+      ...(second && { second }),
+      violations,
+    });
     this.#coverage.add(result.coverage);
     this.#virtualMs += result.virtualMs;
     this.#outcomes[outcome] += 1;

@@ -12,11 +12,15 @@ export class Client {
   /** The writes that were acknowledged to this client. */
   readonly acknowledged: { readonly key: string; readonly value: string }[] = [];
   failures = 0;
+  /** While set, the client writes nothing. */
+  isIdle = false;
   readonly #world: World;
   readonly #random: SeededRandom;
+  readonly #keyPrefix: string;
   #written = 0;
 
-  constructor(world: World, random: SeededRandom) {
+  constructor(world: World, random: SeededRandom, keyPrefix = 'work') {
+    this.#keyPrefix = keyPrefix;
     this.#world = world;
     this.#random = random;
     this.#scheduleWrite();
@@ -25,6 +29,7 @@ export class Client {
   #scheduleWrite(): void {
     const { time, machines, etcd } = this.#world;
     const write = () => {
+      if (this.isIdle) return this.#scheduleWrite();
       const { config } = this.#random.pick(machines);
       const endpoint = etcd.endpoint(clientAddress, config.urls.clientAdvertise);
       void this.#write(endpoint).then(() => {
@@ -37,7 +42,7 @@ export class Client {
 
   async #write(endpoint: EtcdEndpoint): Promise<void> {
     this.#written += 1;
-    const [key, value] = [`work/${this.#written % 50}`, String(this.#written)];
+    const [key, value] = [`${this.#keyPrefix}/${this.#written % 50}`, String(this.#written)];
     try {
       await endpoint.put(key, value, { timeoutMs });
       this.acknowledged.push({ key, value });

@@ -2,6 +2,8 @@ import { changeKinds } from './change-faults.ts';
 import type { Fault, FaultKind } from './faults.ts';
 import { faultKinds } from './faults.ts';
 import { requestFaultKinds } from './request-faults.ts';
+import { drawSecondDeployment } from './second-deployment/draw-plan.ts';
+import type { SecondDeployment } from './second-deployment/plan.ts';
 import { SeededRandom } from './seeded-random.ts';
 import type { ClusterSettings } from './world.ts';
 
@@ -11,6 +13,8 @@ export interface Scenario {
   /** The cluster settings that the seed chose. */
   readonly draft: ClusterSettings;
   readonly faults: readonly Fault[];
+  /** What happens once the cluster has recovered from `faults`. Absent for most seeds. */
+  readonly second?: SecondDeployment;
 }
 
 /** The length of a run, including the time after all faults are healed. */
@@ -27,7 +31,7 @@ export function drawScenario(seed: number, kinds: readonly FaultKind[] = faultKi
   const choice = { size: draft.size, drawn: kinds };
   const added = [...drawDamage(random, choice), ...drawAdoption(random, withChanges, choice)];
   const faults = [...withChanges.faults, ...added].sort((a, b) => a.atMs - b.atMs);
-  return { ...withChanges, faults };
+  return { ...withChanges, faults, ...drawSecondDeployment(seed, withChanges.draft) };
 }
 
 function drawDamage(random: SeededRandom, { size, drawn }: DrawOptions): readonly Fault[] {

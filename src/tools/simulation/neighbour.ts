@@ -47,8 +47,8 @@ export function occupyPort(world: World, machine: SimulatedMachine): () => void 
 }
 
 /**
- * Starts a node of another cluster that has the same gossip addresses. Returns a function that
- * stops it, unless `stays` is set.
+ * Starts a node of another cluster that has the same gossip addresses and label. Returns a
+ * function that stops it, unless `stays` is set.
  */
 export function startNeighbourNode(
   world: World,
@@ -72,12 +72,14 @@ export function startNeighbourNode(
   const address = { addr: host, port: gossipPort };
   const transport = world.network.transport(address, time);
   const name = `other-${number}`;
+  const label = world.machines[0]?.config.gossipLabel ?? null;
   const pool = createGossip(
     {
       name,
       bind: address,
       advertise: address,
       bootstrap: world.machines.map((machine) => `${machine.address}:${gossipPort}`),
+      ...(label === null ? {} : { label }),
       settings: { deadNodeReclaimTimeMs: 1, plaintext: 'refused' },
     },
     { clock: time, random: world.random.fork(), transport },

@@ -1,5 +1,7 @@
+import type { Scenario } from './draw.ts';
 import type { Fault } from './faults.ts';
 import type { ScenarioResult } from './run-scenario.ts';
+import { describePlan } from './second-deployment/plan.ts';
 
 /**
  * Returns the report for a failed seed: the violated rules, the last transitions, and the command
@@ -21,6 +23,12 @@ export function failureLines(result: ScenarioResult): readonly string[] {
 
 export function remedyLines({ remedies }: ScenarioResult): readonly string[] {
   return remedies.length === 0 ? [] : ['Operator actions:', ...remedies.map((line) => `  ${line}`)];
+}
+
+/** Lists the faults of a scenario, and then its second deployment with the faults during that. */
+export function scenarioLines({ faults, second }: Scenario): readonly string[] {
+  const later = second ? [describePlan(second), ...faultLines(second.faults)] : [];
+  return [...faultLines(faults), ...later];
 }
 
 /** Returns one line for each fault of a list. */

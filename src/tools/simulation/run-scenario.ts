@@ -4,6 +4,7 @@ import { BackupLifetimeChecker } from './checkers/backup-lifetime.ts';
 import { BackupRetentionChecker } from './checkers/backup-retention.ts';
 import { ChangeLogChecker } from './checkers/change-log.ts';
 import type { Checker, Violation } from './checkers/checker.ts';
+import { CheckerSet } from './checkers/checker-set.ts';
 import { DataKeptChecker } from './checkers/data-kept.ts';
 import { LivenessChecker } from './checkers/liveness.ts';
 import { MembershipChecker } from './checkers/member-changes.ts';
@@ -19,11 +20,14 @@ import { ShutdownChecker } from './checkers/shutdowns.ts';
 import { UnrelatedClusterChecker } from './checkers/unrelated-cluster.ts';
 import { Client } from './client.ts';
 import { Coverage, type CoverageData } from './coverage.ts';
-import { durationMs, healAtMs, type Scenario } from './draw.ts';
-import { type Fault, type FaultKind, inject } from './faults.ts';
+import { durationMs, type Scenario } from './draw.ts';
+import { FaultSchedule } from './fault-schedule.ts';
+import type { FaultKind } from './faults.ts';
 import { isOneHealthyCluster, type Repair, repair } from './repair.ts';
+import { runSecondDeployment } from './second-deployment/run.ts';
+import type { SecondOutcome } from './second-deployment/stage.ts';
 import { Trace } from './trace.ts';
-import { type ClusterSettings, World, type WorldWatcher } from './world.ts';
+import { type ClusterSettings, World } from './world.ts';
 
 /**
  * How a run ended:
@@ -52,14 +56,14 @@ export interface ScenarioResult {
   /** The name, state and blocker of each node that was unhealthy then. */
   readonly stands: readonly string[];
   readonly outcome: Outcome;
+  /** How the second deployment ended. Absent if the scenario has none. */
+  readonly second?: SecondOutcome;
   /** What the operator did, and what e2d refused. */
   readonly remedies: readonly string[];
   /** The last transitions, one per line. */
   readonly tail: readonly string[];
   readonly coverage: CoverageData;
 }
-
-const checkIntervalMs = 250;
 
 /** Runs a scenario and checks the result. */
 export async function runScenario(scenario: Scenario): Promise<ScenarioResult> {
@@ -70,42 +74,44 @@ export async function runScenario(scenario: Scenario): Promise<ScenarioResult> {
   const leastLoss = new MinimalLossChecker(() => world);
   const safety = safetyCheckers(draft, () => world);
   const replay = new ReplayChecker(coverage);
-  const checkers: readonly Checker[] = [...safety, replay, liveness, leastLoss];
-  const world = new World(seed, draft, [trace, watcherOf(checkers)]);
+  const checkers = new CheckerSet([...safety, replay, liveness, leastLoss]);
+  const world: World = new World(seed, draft, [trace, checkers]);
   world.hasCertificates = faults.some(({ kind }) => kind === 'authority-change');
-  const injected = scheduleFaults(world, faults, trace);
+  const schedule = new FaultSchedule(world, trace);
+  schedule.add(faults);
   const client = new Client(world, world.random.fork());
   for (const machine of world.machines) {
     world.time.setTimeout(() => machine.startE2d(), world.random.integer(0, 2_000));
   }
-  const check = () => {
-    for (const checker of checkers) checker.check?.(world);
-    world.time.setTimeout(check, checkIntervalMs);
-  };
-  check();
+  checkers.keepChecking(world);
   await world.time.runUntil(durationMs);
   for (const checker of [...safety, liveness]) checker.finish?.(world);
   const note = (line: string) => trace.note(world, line);
   const repaired = isOneHealthyCluster(world) ? null : await repair(world, note);
   if (repaired !== null) for (const checker of [...safety, leastLoss]) checker.finish?.(world);
+  const found = () => [...checkers.violations, ...(repaired?.violations ?? [])];
+  const stage = { world, seed, draft, client, trace, coverage, schedule, checkers, safety };
+  const second =
+    scenario.second && found().length === 0
+      ? await runSecondDeployment(scenario.second, stage)
+      : null;
   replay.finish(world);
-  const violations = [...checkers, ...(repaired ? [repaired] : [])].flatMap(
-    (one) => one.violations,
-  );
+  const violations = [...found(), ...(second?.violations ?? [])];
   trace.note(world, `${client.acknowledged.length} acknowledged, ${client.failures} not`);
   return {
     seed,
     size: draft.size,
     traceHash: trace.digest(),
     violations: deduplicate(violations),
-    faults: injected,
+    faults: schedule.injected,
     virtualMs: world.time.nowMs(),
     steps: trace.steps,
     acknowledged: client.acknowledged.length,
     isWell: liveness.isWell,
     stands: liveness.stands,
     outcome: outcomeOf(repaired, leastLoss),
-    remedies: repaired?.log ?? [],
+    ...(second && { second: second.outcome }),
+    remedies: [...(repaired?.log ?? []), ...(second?.log ?? [])],
     tail: trace.tail,
     coverage: coverage.data(),
   };
@@ -142,48 +148,4 @@ function deduplicate(violations: readonly Violation[]): readonly Violation[] {
   return violations.filter(
     ({ sentence }, at) => violations.findIndex((one) => one.sentence === sentence) === at,
   );
-}
-
-/**
- * Schedules the start and end of each fault. All faults end by the healing time. Returns live
- * counts of the injected faults, by kind.
- */
-function scheduleFaults(
-  world: World,
-  faults: readonly Fault[],
-  trace: Trace,
-): Partial<Record<FaultKind, number>> {
-  const injected: Partial<Record<FaultKind, number>> = {};
-  for (const fault of faults) {
-    world.time.setTimeout(() => {
-      const end = inject(world, fault);
-      const machines = fault.machines.map((index) => world.machines[index]?.name).join(', ');
-      trace.note(world, `fault ${fault.kind} of ${machines}${end === null ? ': not now' : ''}`);
-      if (end === null) return;
-      injected[fault.kind] = (injected[fault.kind] ?? 0) + 1;
-      const forMs = Math.min(fault.forMs, healAtMs - fault.atMs);
-      world.time.setTimeout(() => {
-        trace.note(world, `end of ${fault.kind} of ${machines}`);
-        end();
-      }, forMs);
-    }, fault.atMs);
-  }
-  return injected;
-}
-
-function watcherOf(checkers: readonly Checker[]): WorldWatcher {
-  return {
-    onProcessStart: (e2dProcess) => {
-      for (const checker of checkers) checker.onProcessStart?.(e2dProcess);
-    },
-    stepped: (e2dProcess, entry) => {
-      for (const checker of checkers) checker.stepped?.(e2dProcess, entry);
-    },
-    happened: (event) => {
-      for (const checker of checkers) checker.happened?.(event);
-    },
-    configChanged: (event) => {
-      for (const checker of checkers) checker.configChanged?.(event);
-    },
-  };
 }

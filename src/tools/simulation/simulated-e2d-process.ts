@@ -52,6 +52,7 @@ export class SimulatedE2dProcess implements E2dProcess {
   readonly machine: Machine;
   readonly time: ProcessTime;
   readonly settings: NodeSettings;
+  readonly host: SimulatedHost;
   readonly node: ComposedNode;
   /** Past entries in one state share its first snapshot, except during a restore. */
   readonly entries: DriverEntry[] = [];
@@ -65,13 +66,14 @@ export class SimulatedE2dProcess implements E2dProcess {
     const randomValues = { nonce: random.hexadecimal(16), jitter: random.next() };
     this.settings = settingsOf(config, randomValues);
     const endpoints = createEndpointPool({}, (url) => this.#endpoint(url));
+    this.host = new SimulatedHost(this, endpoints);
     this.node = composeNode({
       config,
       settings: this.settings,
       actors: activeNodeActors,
       clock: this.time,
       scheduler: schedulerOn(this.time),
-      host: new SimulatedHost(this, endpoints),
+      host: this.host,
       endpoints,
       meetPeers: (identity) => this.#startGossip(identity),
       publishEndpoints: (request, signal) => this.#publish(request, signal),

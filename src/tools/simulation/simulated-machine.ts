@@ -37,6 +37,8 @@ export class SimulatedMachine implements Machine {
   readonly #baseConfig: NodeConfig;
   /** A cluster size that an operator configured by mistake, or null for the correct one. */
   wrongSize: 3 | 5 | null = null;
+  /** The cluster size that the deployment was scaled to, or null for the scenario's size. */
+  scaledSize: NodeConfig['requiredSize'] | null = null;
   /** The limit that an operator restarted e2d with, or null for the scenario's limit. */
   maxRemovalsPerHour: number | null = null;
   /** True if e2d has no configured name here, and so uses its node ID. */
@@ -103,14 +105,15 @@ export class SimulatedMachine implements Machine {
   }
 
   get config(): NodeConfig {
-    const { wrongSize, isNameless, tlsStep, maxRemovalsPerHour } = this;
+    const { isNameless, tlsStep, maxRemovalsPerHour } = this;
+    const size = this.wrongSize ?? this.scaledSize;
     const base = configAt(tlsStep, this.#baseConfig);
-    if (wrongSize === null && !isNameless && maxRemovalsPerHour === null) return base;
+    if (size === null && !isNameless && maxRemovalsPerHour === null) return base;
     const name = isNameless ? null : base.name;
     return {
       ...base,
       name,
-      requiredSize: wrongSize ?? base.requiredSize,
+      requiredSize: size ?? base.requiredSize,
       maxRemovalsPerHour: maxRemovalsPerHour ?? base.maxRemovalsPerHour,
     };
   }

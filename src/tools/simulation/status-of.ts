@@ -21,7 +21,7 @@ export function statusOf(machine: SimulatedMachine, earlier?: NodeSnapshot): Sta
     ),
     search: null,
     room: null,
-    warnings: [],
+    warnings: e2dProcess.host.snapshots?.warnings() ?? [],
     clock: e2dProcess.time,
   });
 }

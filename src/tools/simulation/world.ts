@@ -26,6 +26,8 @@ export interface ClusterSettings {
   readonly maxRemovalsPerHour: number;
   readonly bootstrapTimeoutMs: number;
   readonly onExit: NodeConfig['onExit'];
+  /** Absent if the nodes have no gossip label. */
+  readonly gossipLabel?: string;
   /** Null if no backup store is configured. */
   readonly snapshots: SnapshotSettings | null;
 }
@@ -37,6 +39,7 @@ export interface SnapshotSettings {
   /** How long all snapshots are kept. After that, one per hour is kept. */
   readonly keepAllMs: number;
   readonly keepCount: number | null;
+  readonly prunesAncestors?: boolean;
   /** Absent if continuous backup is off. */
   readonly changes?: { readonly delayMs: number; readonly fullIntervalMs: number };
 }
@@ -47,9 +50,9 @@ export interface WorldWatcher extends ProcessWatcher {
   happened?(event: WorldEvent): void;
 }
 
-/** The machines, the network and etcd, with one shared clock and random seed. */
+/** The machines and the etcd processes of one deployment, with a clock, a network and a seed. */
 export class World implements SharedWorld {
-  readonly time = new VirtualTime();
+  readonly time: VirtualTime;
   readonly random: SeededRandom;
   readonly links: Links;
   /** Carries gossip only. The etcd model uses `links` directly. */
@@ -82,13 +85,26 @@ export class World implements SharedWorld {
   rotationPhase: RotationPhase | null = null;
   readonly #settings: ClusterSettings;
   readonly #watchers: readonly WorldWatcher[];
+  readonly #site: Site;
+  /** The other deployment on the same network, if there is one. */
+  #other: World | null;
 
-  constructor(seed: number, settings: ClusterSettings, watchers: readonly WorldWatcher[]) {
+  /** A world with an `original` shares its clock, network and backup store, at other addresses. */
+  constructor(
+    seed: number,
+    settings: ClusterSettings & { readonly original?: World },
+    watchers: readonly WorldWatcher[],
+  ) {
+    const { original } = settings;
+    this.#other = original ?? null;
+    if (original) original.#other = this;
+    this.#site = original ? secondSite : firstSite;
+    this.time = original?.time ?? new VirtualTime();
     this.random = new SeededRandom(seed);
     this.#settings = settings;
     this.#watchers = watchers;
-    this.links = new Links(this.random.fork());
-    this.network = new GossipNetwork(this.time, this.links);
+    this.links = original?.links ?? new Links(this.random.fork());
+    this.network = original?.network ?? new GossipNetwork(this.time, this.links);
     this.etcd = new EtcdModel(
       {
         clock: this.time,
@@ -101,16 +117,29 @@ export class World implements SharedWorld {
         onConfigChange: (event) => {
           for (const watcher of watchers) watcher.configChanged(event);
         },
+        modelAt: (host) => this.#worldAt(host).etcd,
       },
     );
     this.store =
       settings.snapshots &&
-      new SimulatedStore({
-        passed: (delayMs) => this.passed(delayMs),
-        onChange: (change) => this.happened(change),
-      });
-    this.links.onChange = () => this.etcd.linksChanged();
+      (original?.store ??
+        new SimulatedStore({
+          passed: (delayMs) => this.passed(delayMs),
+          onChange: (change, host) => this.#worldAt(host).happened(change),
+        }));
+    this.links.onChange = () => {
+      original?.etcd.linksChanged();
+      this.etcd.linksChanged();
+    };
     this.addMachines();
+  }
+
+  #worldAt(host: string | undefined): World {
+    return this.#other && this.isOfOtherDeployment(host) ? this.#other : this;
+  }
+
+  isOfOtherDeployment(host: string | undefined): boolean {
+    return this.#other?.machines.some(({ address }) => address === host) ?? false;
   }
 
   /** Adds a full set of machines with new names and addresses. They only know of one another. */
@@ -119,9 +148,12 @@ export class World implements SharedWorld {
       { length: this.#settings.size },
       (_, at) => this.machines.length + at + 1,
     );
-    const added = numbers.map(
-      (number) =>
-        new SimulatedMachine(this, configOf(this.#settings, number, numbers.map(addressOf)), {
+    const { subnet, namePrefix } = this.#site;
+    const nodes = numbers.map((at) => ({ name: `${namePrefix}${at}`, host: `${subnet}.${at}` }));
+    const addresses = nodes.map(({ host }) => host);
+    const added = nodes.map(
+      (node) =>
+        new SimulatedMachine(this, configOf(this.#settings, node, addresses), {
           random: this.random.fork(),
           watcher: this,
         }),
@@ -287,19 +319,25 @@ function inUseOn({ certificates, etcd }: SimulatedMachine): CertificateFiles {
 
 const [clientPort, peerPort, gossipPort] = [2379, 2380, 7980];
 
-const addressOf = (number: number) => `10.0.0.${number}`;
+/** Where a deployment runs, and what its machines are called. */
+interface Site {
+  readonly subnet: string;
+  readonly namePrefix: string;
+}
+
+const firstSite: Site = { subnet: '10.0.0', namePrefix: 'n' };
+const secondSite: Site = { subnet: '10.0.1', namePrefix: 'c' };
 
 function configOf(
   settings: ClusterSettings,
-  number: number,
+  { name, host }: { readonly name: string; readonly host: string },
   addresses: readonly string[],
 ): NodeConfig {
-  const host = addressOf(number);
   const client = `http://${host}:${clientPort}`;
   const peer = `http://${host}:${peerPort}`;
   const gossip = { host, port: gossipPort };
   return {
-    name: `n${number}`,
+    name,
     dataDir: '/var/lib/etcd',
     walDir: null,
     stateDir: '/var/lib/etcd/e2d',
@@ -315,7 +353,7 @@ function configOf(
     http: null,
     discovery: { methods: [], doToken: null },
     zone: null,
-    gossipLabel: null,
+    gossipLabel: settings.gossipLabel ?? null,
     kubernetesService: { namespace: 'db', name: 'etcd' },
     answersLifecycleHooks: false,
     bootstrapAddresses: addresses.map((address) => ({ host: address, port: gossipPort })),
@@ -360,7 +398,13 @@ function snapshotConfigOf(settings: SnapshotSettings): SnapshotConfig {
     // Simulated segments have no bytes to merge.
     isCompacting: false,
     intervalMs,
-    retention: { allMs: keepAllMs, hourlyMs: 3_600_000, dailyMs: 86_400_000, count: keepCount },
+    retention: {
+      allMs: keepAllMs,
+      hourlyMs: 3_600_000,
+      dailyMs: 86_400_000,
+      count: keepCount,
+      ...(settings.prunesAncestors && { prunesAncestors: true }),
+    },
     verifyIntervalMs,
     restorePolicy,
     presumeLostAfterMs: null,

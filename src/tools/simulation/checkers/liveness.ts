@@ -167,9 +167,10 @@ function hasQuorumOfDisks(
 
 /**
  * Tells whether an automatic restore is due (S4): every node has lost its disk but still has its
- * identity file, and the backup store holds only intact backups, all of that one cluster.
+ * identity file, and the backup store holds only intact backups, all of that one cluster or of its
+ * known `copies`.
  */
-function canRestore(world: World): boolean {
+export function canRestore(world: World, copies: readonly ClusterId[] = []): boolean {
   const { machines, store, clusterIds } = world;
   const [clusterId, other] = clusterIds;
   if (store === null || clusterId === undefined || other !== undefined) return false;
@@ -178,10 +179,13 @@ function canRestore(world: World): boolean {
   const ownSnapshots = intactSnapshots(store).filter(
     ({ keyspace }) => keyspace.clusterId === clusterId && lineageIn(keyspace) !== null,
   );
+  const ofCopies = intactSnapshots(store).filter(({ keyspace }) =>
+    copies.includes(keyspace.clusterId),
+  );
   return (
     expectedMachines(world).filter(isReady).length === machines.length &&
     ownSnapshots.length > 0 &&
-    ownSnapshots.length === store.entries.length &&
+    ownSnapshots.length + ofCopies.length === store.entries.length &&
     store.damagedSegments.size === 0
   );
 }

@@ -13,7 +13,7 @@ import { type EtcdProcess, SimulatedProcess } from './process.ts';
 import { write } from './requests.ts';
 import { type StartOptions, startUp } from './start-up.ts';
 import { heartbeatMs, readyTimeoutMs } from './timing.ts';
-import type { EtcdWorld } from './world.ts';
+import { type EtcdWorld, hostOf } from './world.ts';
 import { writesIn } from './writes.ts';
 
 export interface EtcdModelOptions {
@@ -24,6 +24,8 @@ export interface EtcdModelOptions {
   readonly etcdVersion?: string;
   /** Called when a leader appends a membership change, regardless of who requested it. */
   readonly onConfigChange?: (event: ConfigChangeEvent) => void;
+  /** Returns the model that runs the etcd of a host, if another deployment shares the network. */
+  readonly modelAt?: (host: string) => EtcdModel;
 }
 
 /** The true state of a cluster, which no node can see. */
@@ -53,7 +55,7 @@ interface Instance extends Listener {
   group: RaftGroup | null;
 }
 
-/** All etcd processes of a simulated world, across all clusters. */
+/** All etcd processes of a simulated deployment, across all clusters. */
 export class EtcdModel {
   readonly #world: EtcdWorld;
   readonly #options: EtcdModelOptions;
@@ -105,7 +107,8 @@ export class EtcdModel {
 
   /** Connects a client on a host to a member's client URL. The caller must close the endpoint. */
   endpoint(fromHost: string, clientUrl: string): EtcdEndpoint {
-    return createSimulatedEndpoint(this.#caller(fromHost, clientUrl));
+    const model = this.#options.modelAt?.(hostOf(clientUrl)) ?? this;
+    return createSimulatedEndpoint(model.#caller(fromHost, clientUrl));
   }
 
   /** Makes a client overwrite keys until their old revisions use this many bytes. */

@@ -1,12 +1,11 @@
 import type { Remedy } from '../../../../machines/remedy.ts';
 import type { E2dError } from '../../../base/errors/e2d-error.ts';
 import { RefusalWithRemedies } from '../../../cluster/recovery/refusals.ts';
-import { bestPointFor } from '../../../cluster/recovery/restore-point.ts';
 import type { World } from '../world.ts';
 import { changeGossipKey, moveDataAside, raiseRemovalLimit, replaceMachine } from './actions.ts';
+import { chooseBackup } from './choose-backup.ts';
 import { RestoreFailed, runE2d } from './commands.ts';
 import { resetNodes } from './reset.ts';
-import { commandEnvironmentOn } from './shell.ts';
 import { type Node, risks, type Step } from './step.ts';
 import { certificateSteps, enableTlsStep } from './tls-steps.ts';
 
@@ -103,9 +102,8 @@ async function actionSteps(
     case 'choose-cluster':
       return [moveStep(nodesOfOtherClusters(context.nodes), world)];
     case 'choose-backup': {
-      const backup = await commandEnvironmentOn(node.machine).openBackup();
-      const point = backup && (await bestPointFor(node.report, backup));
-      return point ? [commandStep(['restore', point.name], risks.picked, context)] : [];
+      const point = await chooseBackup(world, node);
+      return point === null ? [] : [commandStep(['restore', point], risks.picked, context)];
     }
     case 'replace-backup-store': {
       const take = () => resetNodes(world, context.nodes, () => world.store?.replaceWithEmpty());

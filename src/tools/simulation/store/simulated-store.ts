@@ -14,8 +14,8 @@ import { entriesOf, type Objects, type StoredBody, type StoredSegment } from './
 interface StoreOptions {
   /** Resolves when this much simulated time has passed. */
   readonly passed: (delayMs: number) => Promise<void>;
-  /** Called for every change that e2d makes. */
-  readonly onChange: (change: StoreChange) => void;
+  /** Called for every change that e2d makes, with the caller's host. */
+  readonly onChange: (change: StoreChange, host?: string) => void;
 }
 
 export interface StoreChange {
@@ -29,6 +29,7 @@ export interface StoreChange {
 /** The caller of the backup store, and the lineage that it may write to. */
 export interface StoreCaller {
   readonly random: SeededRandom;
+  readonly host?: string;
   readonly isUndo?: boolean;
   readonly lineage: string;
 }
@@ -183,7 +184,7 @@ export class SimulatedStore {
       }
       if (this.isFull) throw new E2dError('The backup store is full.', { code: 'E2D_STORE_FULL' });
       this.put(key, body);
-      this.#options.onChange({ kind: 'objectCreated', key, lineage: caller.lineage });
+      this.#options.onChange({ kind: 'objectCreated', key, lineage: caller.lineage }, caller.host);
     });
   }
 
@@ -191,8 +192,11 @@ export class SimulatedStore {
     return this.#call(caller, () => {
       if (!this.#objects.has(key)) return;
       // Notify first, so that checkers can still inspect the object.
-      const { lineage, isUndo } = caller;
-      this.#options.onChange({ kind: 'objectRemoved', key, lineage, ...(isUndo && { isUndo }) });
+      const { lineage, isUndo, host } = caller;
+      this.#options.onChange(
+        { kind: 'objectRemoved', key, lineage, ...(isUndo && { isUndo }) },
+        host,
+      );
       this.lose(key);
     });
   }

@@ -94,7 +94,8 @@ export class StoreAccess implements OpenStore {
   ) {
     const { lineage, signal } = options;
     signal.throwIfAborted();
-    const caller = { random: this.#process.machine.random, lineage: lineage ?? '' };
+    const { random, address: host } = this.#process.machine;
+    const caller = { random, host, lineage: lineage ?? '' };
     return this.#process.reach(() => call(caller), lineage !== undefined);
   }
 }

@@ -76,6 +76,19 @@ describe('the scenario generated from a seed', () => {
     expect(setOf(faults.map(({ machines }) => machines.length)).length).toBeGreaterThan(2);
   });
 
+  test('has a second deployment in about a quarter of the seeds', () => {
+    const plans = scenarios.flatMap(({ second }) => second ?? []);
+    expect(setOf(plans.map(({ kind }) => kind))).toEqual(['copy', 'old-volumes']);
+    expect(plans.length / scenarios.length).toBeCloseTo(0.25, 1);
+  });
+
+  test('gives a copy a backup store, and old volumes a gossip label', () => {
+    for (const { draft, second } of scenarios) {
+      if (second?.kind === 'copy') expect(draft.snapshots).not.toBeNull();
+      if (second?.kind === 'old-volumes') expect(draft.gossipLabel).toBeDefined();
+    }
+  });
+
   test('covers the whole range of strengths', () => {
     const tenths = setOf(faults.map(({ strength }) => Math.floor(strength * 10)));
     expect(tenths).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
