@@ -16,7 +16,7 @@ export const splitNoticeMs = 60_000;
  */
 export class SplitChecker implements Checker {
   readonly violations: Violation[] = [];
-  /** The clusters that have served at the same time. It is empty if e2d prevented the split. */
+  /** The clusters that have served at the same time since the faults ended, if any did. */
   readonly sides = new Set<ClusterId>();
   readonly #calmAtMs: number;
 
@@ -27,9 +27,11 @@ export class SplitChecker implements Checker {
 
   /** Must be called frequently, until the operator starts to repair the cluster. */
   check(world: World): void {
+    const atMs = world.time.nowMs();
+    // If a fault stops one side, e2d may keep it from starting again.
+    if (atMs < this.#calmAtMs) return;
     const clusters = servingClusters(world);
     if (clusters.length > 1) for (const id of clusters) this.sides.add(id);
-    const atMs = world.time.nowMs();
     if (atMs < this.#calmAtMs + splitNoticeMs || this.violations.length > 0) return;
     for (const sentence of this.#problems(servingMachines(world))) {
       this.violations.push({ rule: 'S33', sentence, atMs });
