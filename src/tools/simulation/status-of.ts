@@ -22,6 +22,7 @@ export function statusOf(machine: SimulatedMachine, earlier?: NodeSnapshot): Sta
     search: null,
     room: null,
     warnings: e2dProcess.host.snapshots?.warnings() ?? [],
+    gossipLabel: machine.config.gossipLabel,
     clock: e2dProcess.time,
   });
 }
