@@ -1,5 +1,5 @@
 import { lineageOfNodes } from '../../../machines/backup/copies.ts';
-import { lineagesSince } from '../../../machines/backup/lineages.ts';
+import { ancestryIn, lineagesSince } from '../../../machines/backup/lineages.ts';
 import { isOwnedBy } from '../../../machines/backup/owners.ts';
 import type { Requester } from '../../../machines/backup/planner/types.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
@@ -7,6 +7,7 @@ import { isE2dEntry, snapshotsByLineage } from '../../../machines/backup/snapsho
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { ClusterId, MemberId } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
 import { deadline } from '../../base/clock/deadline.ts';
 import type { TlsFiles } from '../../base/config/node-config.ts';
@@ -29,6 +30,8 @@ export interface RunningOriginal {
   readonly lineage: string;
   /** The names and addresses of the members that answered. */
   readonly members: readonly string[];
+  /** The last restore point of these nodes' own lineage, if that cluster was restored from it. */
+  readonly ownPoint?: string;
 }
 
 /**
@@ -48,16 +51,37 @@ export async function findRunningOriginal(
   const found = (await Promise.all(checks)).find(({ running }) => running.length > 0);
   if (found === undefined) return null;
   const names = found.running.map(({ name, id, peerUrls }) => `${name || id} at ${peerUrls[0]}`);
-  return { lineage: found.record.lineage, members: names };
+  const { lineage } = found.record;
+  const own = ownAncestorOf(lineage, entries, seeker);
+  return { lineage, members: names, ...(own && { ownPoint: `${own.id}@latest` }) };
 }
 
-export function runningOriginalError({ lineage, members }: RunningOriginal): E2dError {
+/**
+ * S28: an original that is lost before it has noticed its copy leaves no alive record, so the copy
+ * looks like its successor. Returns the newest snapshot of such an original of these nodes.
+ */
+function ownAncestorOf(lineage: string, entries: readonly SnapshotEntry[], { nodes }: Seeker) {
+  if (nodes === undefined) return undefined;
+  const byLineage = snapshotsByLineage(entries);
+  return ancestryIn(entries)
+    .pathOf(lineage)
+    .slice(1)
+    .map((name) => byLineage.get(name) ?? [])
+    .find((snapshots) => isOwnedBy(snapshots, nodes))?.[0];
+}
+
+export function runningOriginalError({ lineage, members, ownPoint }: RunningOriginal): E2dError {
+  const ifCopy =
+    ownPoint === undefined
+      ? ''
+      : `If that cluster is a copy, and these nodes are its original, run "e2d restore ${shellQuote(ownPoint)}". `;
   return new E2dError(
     `Refusing to start a second cluster on this backup store (S33). The cluster of lineage ` +
       `${lineage} is still running: ${joinWithAnd(members)} answered.`,
     {
       code: 'E2D_RESTORE_REFUSED',
-      remedy: `Nothing was changed. ${howToCopy} To replace that cluster instead, stop its members first.`,
+      remedy: `Nothing was changed. ${ifCopy}${howToCopy} To replace that cluster instead, stop its members first.`,
+      restorePoints: ownPoint === undefined ? [] : [ownPoint],
     },
   );
 }

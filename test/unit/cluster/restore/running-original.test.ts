@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest';
 import { chooseFromListing } from '../../../../src/cluster/restore/choose-from-listing.ts';
 import { RepeatedFailure } from '../../../../src/cluster/restore/repeated-failure.ts';
-import { findRunningOriginal } from '../../../../src/cluster/restore/running-original.ts';
+import {
+  findRunningOriginal,
+  runningOriginalError,
+} from '../../../../src/cluster/restore/running-original.ts';
 import { nodesAt, SharedStore } from '../../../support/shared-store.ts';
 
 /** The cluster ID that answers on each host. The other hosts are silent. */
@@ -35,6 +38,23 @@ test('S33: a later lineage is asked too, but a copy never blocks its original', 
   expect(await running(new SharedStore(), copyRuns)).toMatchObject({ lineage: 'copy' });
   expect(await running(new SharedStore(), copyRuns, ['a1'])).toBeNull();
   expect(await running(new SharedStore().alive('live', 'copy'), copyRuns)).toBeNull();
+});
+
+test('S28: the refusal names the own backup of an original that was lost before it noticed its copy', async () => {
+  const store = new SharedStore();
+  const { entries } = await store.listing();
+  const chosen = entries.find(({ id }) => id === store.copy.id);
+  const refusalAt = async (host: string) => {
+    const seeker = { lineages: [], nodes: nodesAt([host]) };
+    const askMember = answering({ b1: 'of-b1' });
+    return runningOriginalError(await findRunningOriginal(chosen, entries, { seeker, askMember }));
+  };
+  const point = `${store.live.id}@latest`;
+  expect(await refusalAt('a1')).toMatchObject({
+    remedy: expect.stringContaining(`e2d restore ${point}`),
+    restorePoints: [point],
+  });
+  expect((await refusalAt('c1')).restorePoints).toEqual([]);
 });
 
 test('S33: the node refuses an approved restore while the original answers', async () => {
