@@ -22,8 +22,8 @@ type Installed = Extract<WorldEvent, { readonly kind: 'installed' }>;
  * world, and `ofCopy` watches the copy's. The simulated operator never wants the other side's data.
  *
  * Until both clusters have run for long enough, nothing in the backup store tells a copy from a
- * recovery at new addresses. Even then, nodes that remember their lineage must not restore the copy
- * automatically.
+ * recovery at new addresses. Even then, nodes that remember their lineage, or have a label that the
+ * copy lacks, must not restore the copy automatically.
  */
 export class CopyChecker implements Checker {
   readonly violations: Violation[] = [];
@@ -65,7 +65,7 @@ export class CopyChecker implements Checker {
   happened(event: WorldEvent): void {
     if (event.kind === 'installed') this.#checkOriginalRestore(event);
     if (event.kind !== 'objectCreated' || !this.#isCopyShutdown(event.key)) return;
-    if (this.#hasOriginalForgotten && !this.isKnown) return;
+    if (this.#isOriginalAnonymous && !this.isKnown) return;
     this.#report(`the original claimed the copy's shutdown record with ${event.key}`);
   }
 
@@ -81,6 +81,12 @@ export class CopyChecker implements Checker {
     }
   }
 
+  /** True if only their addresses, which are reused, link the nodes to the original. */
+  get #isOriginalAnonymous(): boolean {
+    const label = labelOf(this.#original);
+    return this.#hasOriginalForgotten && (label === null || label === labelOf(this.#copy));
+  }
+
   #isCopyShutdown(key: string): boolean {
     const [directory, lineage = ''] = key.split('/');
     return directory === shutdownDirectory && this.#copyLineages.has(lineage);
@@ -90,7 +96,7 @@ export class CopyChecker implements Checker {
     if (!this.#copy.clusterIds.includes(sourceOn(this.#original, machine))) return;
     this.isDisplaced = true;
     const isOrdered = plan.snapshot?.isOrdered === true;
-    if (!this.isKnown && (isOrdered || this.#hasOriginalForgotten)) return;
+    if (!this.isKnown && (isOrdered || this.#isOriginalAnonymous)) return;
     const how = isOrdered ? 'as e2d advised' : 'automatically';
     this.#report(`${machine} restored the copy's ${plan.snapshot?.id} for the original, ${how}`);
   }
@@ -143,10 +149,9 @@ export class CopyChecker implements Checker {
   #checkRestoreBegins(): void {
     const [original, copy] = [this.#original, this.#copy];
     const nowMs = original.time.nowMs();
-    const [label, copyLabel] = [original, copy].map((one) => one.machines[0]?.config.gossipLabel);
     const isDue =
       original.machines.every(({ disk }) => disk.isEmpty) &&
-      (label === null || label !== copyLabel) &&
+      (labelOf(original) === null || labelOf(original) !== labelOf(copy)) &&
       canRestore(original, copy.clusterIds);
     const sinceMs = this.#restoreDueSinceMs ?? nowMs;
     this.#restoreDueSinceMs = isDue ? sinceMs : null;
@@ -170,6 +175,10 @@ export function snapshotsOf({ store }: World, clusterIds: readonly ClusterId[]) 
 function sourceOn({ machines }: World, name: string): ClusterId {
   const data = machines.find((one) => one.name === name)?.disk.data;
   return (data && restoredFrom(data)?.keyspace.clusterId) ?? '';
+}
+
+function labelOf({ machines }: World): string | null {
+  return machines[0]?.config.gossipLabel ?? null;
 }
 
 function isUp(world: World): boolean {

@@ -10,7 +10,10 @@ import type { Node } from './step.ts';
  * Picks a restore point from the snapshot list, or returns null if there is none. The operator
  * knows which addresses belong to which deployment, and does not pick the other one's backup.
  */
-export async function chooseBackup(world: World, { machine, report }: Node): Promise<string | null> {
+export async function chooseBackup(
+  world: World,
+  { machine, report }: Node,
+): Promise<string | null> {
   const backup = await commandEnvironmentOn(machine).openBackup();
   const best = backup && (await bestPointFor(report, backup));
   if (!backup || !best) return null;
