@@ -34,6 +34,7 @@ const stateNames: readonly (readonly [publicName: string, state: string])[] = [
   ['active.running.tlsMigration', 'tls-migration.active'],
   ['active.running.endpoints', 'k8s-endpoints.active'],
   ['active.running.changes', 'backup.active.changeLog'],
+  ['active.running.aliveRecords', 'backup.active.aliveRecords'],
   ['active.running.controlStore', 'control-store.active'],
   ['stopping', 'shutdown.active'],
   // These replace the supervisor's `outOfService`.
@@ -41,17 +42,14 @@ const stateNames: readonly (readonly [publicName: string, state: string])[] = [
   ['backupOnly.connected.snapshots', 'backup.active.snapshots'],
   ['backupOnly.connected.restoreTests', 'backup.active.restoreTests'],
   ['backupOnly.connected.changes', 'backup.active.changeLog'],
+  ['backupOnly.connected.aliveRecords', 'backup.active.aliveRecords'],
 ];
 
 /**
  * These run alongside any state of the supervisor. The public state has no place for them, so they
  * go by their own ids.
  */
-const unreportedStates = [
-  'backup.duringOperation',
-  'backup.active.aliveRecords',
-  'auto-scaling.active',
-];
+const unreportedStates = ['backup.duringOperation', 'auto-scaling.active'];
 
 const isUnreported = (id: string): boolean => unreportedStates.some((state) => isWithin(id, state));
 

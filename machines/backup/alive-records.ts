@@ -30,16 +30,16 @@ export function parseAliveRecordKey(key: string): AliveRecord | null {
   return lineage && other && lineage !== other ? { lineage, other, number: Number(number) } : null;
 }
 
-/** Sets `aliveAfter` on the snapshots of the lineages that have written alive records. */
+/** Sets `seenBy`, which therefore still counts once the writer's own snapshots are pruned. */
 export function withAliveRecords(
   entries: readonly SnapshotEntry[],
   records: readonly AliveRecord[],
 ): readonly SnapshotEntry[] {
   return entries.map((entry) => {
     if (!isE2dEntry(entry)) return entry;
-    const own = records.filter(({ lineage }) => lineage === entry.record.lineage);
-    const aliveAfter = [...new Set(own.map(({ other }) => other))];
-    return aliveAfter.length === 0 ? entry : { ...entry, aliveAfter };
+    const about = records.filter(({ other }) => other === entry.record.lineage);
+    const seenBy = [...new Set(about.map(({ lineage }) => lineage))];
+    return seenBy.length === 0 ? entry : { ...entry, seenBy };
   });
 }
 

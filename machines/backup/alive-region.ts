@@ -1,5 +1,5 @@
 import { withError } from '../runtime/params.ts';
-import { aliveRequest } from './proving-alive.ts';
+import { aliveRequest } from './recording-alive.ts';
 import { backupSetup } from './setup.ts';
 
 /** Without this record, a copy of an idle cluster looks like its successor. */

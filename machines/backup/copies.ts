@@ -1,5 +1,11 @@
-import { ancestryIn, currentLineage, lastLineages } from './lineages.ts';
-import { isOwnedBy, labelOf, mayBeOwnedBy, type Nodes } from './owners.ts';
+import { ancestryIn, currentLineage, endedAncestorsOf, lastLineages } from './lineages.ts';
+import {
+  haveOtherOwners,
+  isOwnedBy,
+  labelOf,
+  mayBeOwnedBy,
+  type RestoringNodes,
+} from './owners.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
 import { isE2dEntry, snapshotsByLineage } from './snapshot-order.ts';
 
@@ -7,46 +13,60 @@ import { isE2dEntry, snapshotsByLineage } from './snapshot-order.ts';
 
 /** Returns the lineages from which a lineage was copied while they kept running. */
 export function originalsOf(entries: readonly SnapshotEntry[], name: string): readonly string[] {
-  const byLineage = snapshotsByLineage(entries);
-  const { lineage, replaces } = byLineage.get(name)?.[0]?.record.parent ?? {};
-  return [...new Set([lineage, replaces])].filter(
-    (one): one is string => byLineage.get(one ?? '')?.[0]?.aliveAfter?.includes(name) === true,
-  );
+  const [newest] = snapshotsByLineage(entries).get(name) ?? [];
+  const { lineage, replaces } = newest?.record.parent ?? {};
+  return (newest?.seenBy ?? []).filter((one) => one === lineage || one === replaces);
 }
 
 /**
- * Lists the pairs of lineages that are known to have run at the same time, in both orders. One
- * record proves that only for a lineage that began during the writer's life. Any other may have
- * ended long ago, and has to answer.
+ * Returns the lineages of the other clusters that are known to have run alongside this one. For a
+ * copy, its original's record shows that. Any other lineage may have ended long ago, so both
+ * clusters must have written one.
  */
-function concurrentPairs(
-  entries: readonly SnapshotEntry[],
-): readonly (readonly [string, string])[] {
-  const byLineage = snapshotsByLineage(entries);
-  const aliveAfter = (name: string) => byLineage.get(name)?.[0]?.aliveAfter ?? [];
-  return [...byLineage.keys()].flatMap((name) =>
-    aliveAfter(name)
-      .filter(
-        (other) => aliveAfter(other).includes(name) || originalsOf(entries, other).includes(name),
-      )
-      .flatMap((other) => [[name, other] as const, [other, name] as const]),
-  );
-}
-
-/** Returns the lineages of the other clusters that are known to have run alongside this one. */
 export function lineagesAlongside(
   entries: readonly SnapshotEntry[],
   name: string,
 ): readonly string[] {
-  const pairs = concurrentPairs(entries);
-  if (pairs.length === 0) return [];
+  if (!entries.some((entry) => isE2dEntry(entry) && entry.seenBy)) return [];
+  const byLineage = snapshotsByLineage(entries);
+  if (!byLineage.has(name)) return [];
+  const seenBy = (one: string) => byLineage.get(one)?.[0]?.seenBy ?? [];
+  const names = [...byLineage.keys()];
   const { livedBy } = ancestryIn(entries);
+  const isCopy = (one: string) =>
+    seenBy(one).length > 0 && livedBy(one).length === 1 && originalsOf(entries, one).length > 0;
+  const copies = names.filter(isCopy);
   const own = livedBy(name);
-  const apart = pairs.filter(([a, b]) => own.includes(a) && !own.includes(b));
-  return [...snapshotsByLineage(entries).keys()].filter((other) => {
+  return names.filter((other) => {
     const theirs = livedBy(other);
-    return apart.some(([a, b]) => theirs.includes(b) && !theirs.includes(a));
+    const onlyOwn = own.filter((one) => !theirs.includes(one));
+    const onlyTheirs = theirs.filter((one) => !own.includes(one));
+    return (
+      [...onlyOwn, ...onlyTheirs].some((one) => copies.includes(one)) ||
+      onlyOwn.some((a) => seenBy(a).some((b) => onlyTheirs.includes(b) && seenBy(b).includes(a)))
+    );
   });
+}
+
+/**
+ * Returns the ended ancestors that only this cluster has lived through. One from which a cluster
+ * elsewhere continues too may be that cluster's own past, of which this one is only a copy.
+ */
+export function ownAncestorsOf(entries: readonly SnapshotEntry[], name: string): readonly string[] {
+  const ancestors = endedAncestorsOf(entries, name);
+  if (ancestors.length === 0) return ancestors;
+  const byLineage = snapshotsByLineage(entries);
+  const differ = (a: string, b: string) =>
+    haveOtherOwners(byLineage.get(a) ?? [], byLineage.get(b) ?? []);
+  const { livedBy } = ancestryIn(entries);
+  const alongside = lineagesAlongside(entries, name);
+  const others = lastLineages(entries).filter(
+    (other) => other !== name && (alongside.includes(other) || differ(name, other)),
+  );
+  const isOfOther = (ancestor: string, other: string) =>
+    livedBy(other).includes(ancestor) && (differ(name, ancestor) || !differ(other, ancestor));
+  const foreign = ancestors.findIndex((one) => others.some((other) => isOfOther(one, other)));
+  return foreign < 0 ? ancestors : ancestors.slice(0, foreign);
 }
 
 /** Removes the snapshots of other clusters, except of those that this one was restored from. */
@@ -67,7 +87,7 @@ export function withoutOtherClusters(
  */
 export function lineageOfNodes(
   entries: readonly SnapshotEntry[],
-  nodes: Nodes | undefined,
+  nodes: RestoringNodes | undefined,
 ): string | null {
   if (nodes === undefined) return null;
   const byLineage = snapshotsByLineage(entries);
@@ -84,12 +104,14 @@ export function lineageOfNodes(
  * An original may be lost before it has noticed its copy. If only the original had the nodes'
  * label, they count as its nodes, and an operator is asked whether the later lineage continues it.
  */
-function ancestorWithLabel(entries: readonly SnapshotEntry[], { gossipLabel }: Nodes) {
+function ancestorWithLabel(entries: readonly SnapshotEntry[], { gossipLabel }: RestoringNodes) {
   const current = currentLineage(entries, null);
   if (gossipLabel === null || current.kind !== 'one' || current.lineage === null) return null;
   const byLineage = snapshotsByLineage(entries);
   const path = ancestryIn(entries).livedBy(current.lineage);
   const labels = path.map((name) => labelOf(byLineage.get(name) ?? []));
   const index = labels.indexOf(gossipLabel);
-  return index > 0 && labels[0] !== undefined ? (path[index] ?? null) : null;
+  // Only a restore that an operator requested records this. Others had evidence of the end (S2).
+  const wasRequested = byLineage.get(path[index - 1] ?? '')?.[0]?.record.parent?.leftBehind;
+  return wasRequested && labels[0] !== undefined ? (path[index] ?? null) : null;
 }

@@ -218,14 +218,15 @@ function withCopyMarked(
   lineage: Lineage,
   byLineage: ReadonlyMap<string, readonly E2dEntry[]>,
 ): Lineage {
-  const { name, parent, entries } = lineage;
+  const { parent, entries } = lineage;
   if (parent === null) return lineage;
   const { replaces, ...origin } = parent;
-  const aliveAfter = (one?: string | null) => byLineage.get(one ?? '')?.[0]?.aliveAfter ?? [];
   const replaced = byLineage.get(replaces ?? '') ?? [];
-  const isReplacedAlive = aliveAfter(replaces).includes(name);
+  const wasSeen = ([newest]: readonly E2dEntry[], by: string | null | undefined) =>
+    newest?.seenBy?.includes(by ?? '') === true;
+  const isReplacedAlive = wasSeen(entries, replaces);
   // A copy that is refreshed from its original's backup stays a copy.
-  const isOriginAlive = aliveAfter(parent.lineage).some((one) => one === name || one === replaces);
+  const isOriginAlive = wasSeen(entries, parent.lineage) || wasSeen(replaced, parent.lineage);
   return {
     ...lineage,
     parent: isReplacedAlive && haveOtherOwners(entries, replaced) ? origin : parent,

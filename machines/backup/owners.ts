@@ -2,7 +2,7 @@ import { isListedAt } from '../quorum.ts';
 import type { E2dEntry } from './snapshot-order.ts';
 
 /** The nodes that are looking for a backup to restore. */
-export interface Nodes {
+export interface RestoringNodes {
   /** Null if they have none. */
   readonly gossipLabel: string | null;
   readonly peerUrls: readonly string[];
@@ -17,7 +17,10 @@ export function labelOf([newest]: Snapshots): string | null | undefined {
 }
 
 /** S33: tells whether the nodes have a lineage's label, or are all at its members' addresses. */
-export function isOwnedBy(snapshots: Snapshots, { gossipLabel, peerUrls }: Nodes): boolean {
+export function isOwnedBy(
+  snapshots: Snapshots,
+  { gossipLabel, peerUrls }: RestoringNodes,
+): boolean {
   const members = snapshots[0]?.record.members ?? [];
   const isMember = (url: string) => members.some((member) => isListedAt(member, url));
   const hasLabel = gossipLabel !== null && labelOf(snapshots) === gossipLabel;
@@ -25,7 +28,7 @@ export function isOwnedBy(snapshots: Snapshots, { gossipLabel, peerUrls }: Nodes
 }
 
 /** S1: earlier releases did not record the label, so their lineages may have any. */
-export function mayBeOwnedBy(snapshots: Snapshots, nodes: Nodes): boolean {
+export function mayBeOwnedBy(snapshots: Snapshots, nodes: RestoringNodes): boolean {
   const mayHaveLabel = nodes.gossipLabel !== null && labelOf(snapshots) === undefined;
   return mayHaveLabel || isOwnedBy(snapshots, nodes);
 }

@@ -1,5 +1,6 @@
 import { formatExactDuration } from '../durations.ts';
 import { areClones, snapshotsToCompare } from './clones.ts';
+import { ownAncestorsOf } from './copies.ts';
 import { defectOf, reportedTestOutcome } from './defects.ts';
 import {
   type ExternalLineage,
@@ -8,7 +9,7 @@ import {
   lineagesOfCluster,
   pairsOf,
 } from './external-lineages.ts';
-import { currentLineage, endedAncestorsOf } from './lineages.ts';
+import { currentLineage } from './lineages.ts';
 import type { SegmentRange, StoreContents } from './planner/types.ts';
 import { type WindowNeeds, windowNeeds } from './restore-window.ts';
 import { rollBacksIn } from './rollbacks.ts';
@@ -139,7 +140,7 @@ export function prunedAncestors({
   if (tested === undefined) return [];
   const all = externalLineages(entries);
   const own = all.find(({ name }) => name === lineage);
-  if (own === undefined) return endedAncestorsOf(entries, lineage);
+  if (own === undefined) return ownAncestorsOf(entries, lineage);
   // Another copy of `e2d backup` may still be writing.
   return lineagesOfCluster(own, all, logs)
     .filter((one) => one.name !== lineage && lastActiveMs(one, logs) < takenAtMs(tested))

@@ -17,7 +17,7 @@ import {
   aliveRecordIsDue,
   aliveRecordIsNotDue,
   noteAliveAttempt,
-} from './proving-alive.ts';
+} from './recording-alive.ts';
 import {
   noLongerStandsIn,
   snapshotsAreNotOurs,

@@ -18,8 +18,8 @@ export type SnapshotEntry = {
        * have taken over from this snapshot, and is absent if no later changes are stored.
        */
       readonly changesUpTo?: number;
-      /** The other lineages after whose start its cluster recorded that it is alive (S33). */
-      readonly aliveAfter?: readonly string[];
+      /** The lineages whose clusters recorded that they are alive after they saw this one (S33). */
+      readonly seenBy?: readonly string[];
     }
   /** Written by etcd-manager. Its lineage, revision and hash are not known in advance. */
   | { readonly kind: 'etcd-manager'; readonly etcdVersion: string }

@@ -65,9 +65,15 @@ export function splitOf(facts: SplitFacts): Split | null {
 
 /** Clusters of one origin also meet briefly in a restore. They count once one refuses to stop. */
 function lastingRivals(facts: SplitFacts): readonly Peer[] {
+  const { withstood, clusterId } = facts.identity;
   const rivals = rivalsOf(facts);
-  const isLasting = facts.identity.withstood !== undefined || rivals.some((one) => one.withstands);
-  return isLasting ? rivals : [];
+  const isLasting = withstood !== undefined || rivals.some((one) => one.withstands);
+  // `rivalsOf` has only the nodes that serve, but a split outlasts an election or a restart.
+  const isKnown = ({ lineage, withstands, plan }: Peer) =>
+    plan === null && (withstands === true || withstood?.includes(lineage ?? '') === true);
+  return facts.peers.filter((peer) =>
+    rivals.includes(peer) ? isLasting : peer.clusterId !== clusterId && isKnown(peer),
+  );
 }
 
 /**

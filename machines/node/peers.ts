@@ -23,12 +23,13 @@ export function recordPeers(
   const lost = lostMemberOf(data)?.clusterId;
   const isOther = (peer: Peer) => isForeignNode(peer, own) && peer.clusterId !== lost;
   const strangers = seen.peers.filter(isOther);
-  const serving = strangers
+  const others = seen.peers.filter(({ clusterId }) => clusterId !== own.clusterId);
+  const serving = others
     .flatMap(({ clusterId }) => clusterId ?? [])
     .filter(
       (id) =>
         servingStrangers.includes(id) ||
-        strangers.some((peer) => peer.clusterId === id && runsWithQuorum(peer)),
+        others.some((peer) => peer.clusterId === id && runsWithQuorum(peer)),
     );
   return {
     peers: seen.peers.filter((peer) => !isOther(peer)),

@@ -24,12 +24,14 @@ export function withdrawRequest({ order }: SupervisorContext): SupervisorUpdate 
 
 /**
  * A rollback or rebuild request is used only once. An approval survives errors of the backup store,
- * but is dropped if the snapshot that it names is at fault.
+ * but is dropped if the snapshot that it names is at fault. It is also dropped if it was refused,
+ * or it would succeed as soon as the original cluster is silent for a moment (S33).
  */
 export function finishRequest(context: SupervisorContext): SupervisorUpdate {
   const { order, fault } = context;
   const isSnapshotUnusable = order?.snapshotId !== null && fault?.code.startsWith('E2D_SNAPSHOT');
-  return order?.kind === 'approve' && !isSnapshotUnusable ? {} : withdrawRequest(context);
+  const isFinal = isSnapshotUnusable || fault?.code === 'E2D_RESTORE_REFUSED';
+  return order?.kind === 'approve' && !isFinal ? {} : withdrawRequest(context);
 }
 
 /** A cluster without quorum accepts no writes, so a late restore cannot discard any. */

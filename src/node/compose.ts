@@ -37,6 +37,7 @@ export interface NodeDeps<HostType extends ReadOnlyHost = Host>
     | 'awaitMachinesGone'
     | 'isTerminated'
     | 'ownPlace'
+    | 'probePeer'
   > {
   readonly settings: NodeSettings;
   readonly endpoints: EndpointPool;

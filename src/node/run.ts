@@ -27,6 +27,7 @@ import type { PeerGossip } from '../cluster/peers/peer-gossip.ts';
 import type { RealPeersOptions } from '../cluster/peers/real-peers.ts';
 import { prepareWhileGossiping, type WaitOptions } from '../cluster/peers/wait-in-gossip.ts';
 import { removeStaleScratch } from '../cluster/restore/offline/scratch-directory.ts';
+import { peerProbeOf } from '../cluster/restore/restore-peers.ts';
 import { clearRestoreTestDir } from '../cluster/restore/restore-test-dir.ts';
 import type { DriverEntry } from '../cluster/shared/effects.ts';
 import { knownClientUrls } from '../cluster/shared/probe-intervals.ts';
@@ -181,6 +182,7 @@ async function runChart(config: NodeConfig, run: RunContext): Promise<NodeContex
     host,
     gossipKeys,
     endpoints: reach.endpoints,
+    probePeer: peerProbeOf(config),
     meetPeers: (identity) => meetPeers(config, identity, { keyring: gossipKeys?.keyring, log }),
     ...cloudOperations(log, machine),
     toErrorInfo: (thrown) => {
@@ -383,7 +385,7 @@ async function flushBackup(
 }
 
 function backupMethods(
-  deps: Pick<HttpDeps, 'host'> & Omit<ComposedNode, 'release'>,
+  deps: Pick<HttpDeps, 'host'> & Pick<ComposedNode, 'driver' | 'resources'>,
   stopped: AbortSignal,
 ): ControlMethods {
   return {

@@ -26,9 +26,8 @@ export async function checkOriginal(
   const signal = deadline(timeoutMs, stopped);
   const { catalogue } = await snapshots.open();
   const { entries } = await catalogue.list({ signal, withSuccessors: true });
-  const { endpoints, config } = resources;
   return findRunningOriginal(findEntry(entries, parseRestorePointName(point).id), entries, {
     seeker: { lineages: ownLineages(driver.snapshot.context), nodes: nodesHere(resources) },
-    askMember: askAllPorts({ endpoints, tls: config.tls }, signal),
+    askMember: askAllPorts({ ...resources, signal }),
   });
 }

@@ -2,7 +2,7 @@ import type { Guard } from './guard.ts';
 
 const inCopies = (test: string) => ({ file: 'test/unit/machines/backup/copies.test.ts', test });
 const inChart = (test: string) => ({
-  file: 'test/unit/machines/backup/proving-alive.test.ts',
+  file: 'test/unit/machines/backup/recording-alive.test.ts',
   test,
 });
 const inRefusal = (test: string) => ({
@@ -46,7 +46,7 @@ export const copyGuards: readonly Guard[] = [
     rule: 'S33',
     guard: 'a cluster that may step down writes no alive record',
     prevents: 'Old machines that return for a moment turn the real cluster into a copy.',
-    file: 'machines/backup/proving-alive.ts',
+    file: 'machines/backup/recording-alive.ts',
     find: ' && !mayStepDown(context)',
     without: '',
     caughtBy: inChart('may step down for a successor'),
@@ -64,10 +64,10 @@ export const copyGuards: readonly Guard[] = [
   {
     id: 'S33-unnoticed-copy',
     rule: 'S33',
-    guard: 'a cluster on other machines waits before it prunes its parent',
+    guard: 'a restored cluster waits before it prunes its parent',
     prevents: 'A copy deletes the backups of its original before that has noticed it.',
     file: 'src/cluster/backup/retention/unnoticed-copy.ts',
-    find: "if (claim?.by !== 'new-machines') return true;",
+    find: "if (!log.hasRecord(shutdown) || shutdown.claim?.by === 'member') return true;",
     without: '',
     caughtBy: {
       file: 'test/unit/cluster/backup/shared-store-watch.test.ts',

@@ -241,7 +241,7 @@ export const restoreGuards: readonly Guard[] = [
     prevents: 'The last working backups are pruned by a lineage whose own backups do not work.',
     file: 'machines/backup/retention.ts',
     find: 'if (tested === undefined) return [];',
-    without: 'if (tested === undefined) return endedAncestorsOf(entries, lineage);',
+    without: 'if (tested === undefined) return ownAncestorsOf(entries, lineage);',
     caughtBy: inCatalogue('restore-window', 'stay until the current lineage has passed'),
   },
   {

@@ -7,7 +7,7 @@ import {
   historyOf,
   rivalsAt,
 } from '../histories.ts';
-import { currentLineage } from '../lineages.ts';
+import { currentLineage, lineagesSince } from '../lineages.ts';
 import { describePointInTime } from '../point-in-time.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { isE2dEntry } from '../snapshot-order.ts';
@@ -93,7 +93,10 @@ function historiesOf(
   { lineages: [lineage], isLineageCertain, nodes }: Requester,
 ): readonly History[] | Refusal {
   if (lineage !== undefined && isLineageCertain) return historiesOfLineage(entries, lineage);
-  const current = currentLineage(entries, lineage ?? lineageOfNodes(entries, nodes));
+  const matched = lineage === undefined ? lineageOfNodes(entries, nodes) : null;
+  const since = matched === null ? [] : lineagesSince(entries, matched);
+  if (since.length > 1) return ambiguous(since);
+  const current = currentLineage(entries, lineage ?? matched);
   if (current.kind === 'ambiguous') return ambiguous(current.leaves);
   return current.lineage === null ? [] : historiesOfLineage(entries, current.lineage);
 }

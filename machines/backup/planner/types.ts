@@ -1,7 +1,7 @@
 import type { SkippedSnapshot } from '../candidates.ts';
 import type { JoinedChain, Segment, WriteTimeRange } from '../change-log-segments.ts';
 import type { CoverageRecord } from '../coverage-records.ts';
-import type { Nodes } from '../owners.ts';
+import type { RestoringNodes } from '../owners.ts';
 import type { PointInTime } from '../point-in-time.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../snapshot-entry.ts';
 import type { E2dEntry } from '../snapshot-order.ts';
@@ -57,7 +57,7 @@ export interface Requester {
   readonly isLineageCertain?: boolean;
   readonly lastSeen?: LastSeen | undefined;
   /** S33: identifies the cluster if it remembers no lineage. */
-  readonly nodes?: Nodes | undefined;
+  readonly nodes?: RestoringNodes | undefined;
   readonly etcdVersion: string;
   readonly keyIds: readonly string[];
   /** Snapshots that failed in this restore, with the reason. */

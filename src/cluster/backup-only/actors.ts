@@ -20,7 +20,8 @@ export function backupOnlyActors(
       takeSnapshot: (request, signal) => source.take(request, signal),
       storeChanges: (_, signal) => backup.storeChanges(signal, { areLast: false }),
       recordAlive: async ({ records }, signal) => {
-        await source.current?.endpoint.linearizableRead({ signal });
+        if (source.current === null) throw new Error('e2d has not connected to etcd yet');
+        await source.current.endpoint.linearizableRead({ signal });
         await backup.recordAlive(records, signal);
         return null;
       },

@@ -1,6 +1,6 @@
 import type { Observable } from 'rxjs';
 import type { AliveRecord, DueAliveRecords } from '../../../machines/backup/alive-records.ts';
-import type { Nodes } from '../../../machines/backup/owners.ts';
+import type { RestoringNodes } from '../../../machines/backup/owners.ts';
 import type {
   FollowedChanges,
   PruneResult,
@@ -30,7 +30,11 @@ export interface SnapshotManager {
    * Reads what the backup store has for a cluster with these lineages, latest first. An empty list
    * means that the cluster is unknown.
    */
-  read(lineages: readonly string[], signal: AbortSignal, nodes?: Nodes): Promise<StoreReading>;
+  read(
+    lineages: readonly string[],
+    signal: AbortSignal,
+    nodes?: RestoringNodes,
+  ): Promise<StoreReading>;
   /** Takes a snapshot from the endpoint, unless one with the same revision is already stored. */
   take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot>;
   /** Follows the changes since a stored snapshot. The stream never completes. */

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import type { Observable } from 'rxjs';
 import type { AliveRecord, DueAliveRecords } from '../../../machines/backup/alive-records.ts';
-import type { Nodes } from '../../../machines/backup/owners.ts';
+import type { RestoringNodes } from '../../../machines/backup/owners.ts';
 import type {
   FollowedChanges,
   PruneResult,
@@ -147,7 +147,7 @@ export class StoreManager implements SnapshotManager {
   async seeker(
     lineages: readonly string[],
     signal: AbortSignal,
-    nodes?: Nodes,
+    nodes?: RestoringNodes,
   ): Promise<RestoreRequester> {
     const lastSeen = await this.memory.newest();
     const etcdVersion = await this.#deps.etcdVersion(signal);
@@ -155,7 +155,7 @@ export class StoreManager implements SnapshotManager {
   }
 
   /** Opens the backup store to select a snapshot for a cluster with these lineages. */
-  async openForRestore(lineages: readonly string[], signal: AbortSignal, nodes?: Nodes) {
+  async openForRestore(lineages: readonly string[], signal: AbortSignal, nodes?: RestoringNodes) {
     const snapshots = await this.open();
     const seeker = await this.seeker(lineages, signal, nodes);
     return { snapshots, seeker, newestSeen: seeker.lastSeen?.id ?? null };
@@ -175,7 +175,7 @@ export class StoreManager implements SnapshotManager {
   async read(
     lineages: readonly string[],
     signal: AbortSignal,
-    nodes?: Nodes,
+    nodes?: RestoringNodes,
   ): Promise<StoreReading> {
     const snapshots = await this.open();
     const listing = await snapshots.catalogue.list({ signal, withSuccessors: true });

@@ -6,8 +6,9 @@ import {
   lastAliveNumber,
 } from '../../../machines/backup/alive-records.ts';
 import { lineagesAlongside, originalsOf } from '../../../machines/backup/copies.ts';
+import { lastLineages } from '../../../machines/backup/lineages.ts';
 import { describeOwner } from '../../../machines/backup/owners.ts';
-import { snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
+import { type E2dEntry, snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import type { Bounds, ObjectStore } from '../../adapters/object-stores/object-store.ts';
 import { jsonBody } from '../../adapters/object-stores/source.ts';
 import { isAlreadyExistsError } from '../../adapters/object-stores/store-error.ts';
@@ -17,21 +18,25 @@ import type { Listing } from './listing/read-catalogue.ts';
 /** Two running clusters exchange alive records about every two minutes, or more often. */
 const forgetAfterMs = 5 * 60_000;
 
+interface Activity {
+  /** Changes when a lineage gets a snapshot, writes an alive record or turns out to be a copy. */
+  readonly mark: string;
+  /** When this node last saw it change, on the monotonic clock. */
+  readonly atMs: number;
+}
+
 interface OtherCluster {
   readonly lineage: string;
   readonly warning: string;
-  /** Changes when that cluster writes a snapshot or an alive record. */
-  readonly activity: string;
-  /** When this node last saw it change, on the monotonic clock. */
-  readonly activeAtMs: number;
 }
 
 /** S33: follows the other clusters that write to this cluster's backup store. */
 export class SharedStoreWatch {
   readonly #clock: Pick<Clock, 'nowMs'>;
   #due: DueAliveRecords | null = null;
-  /** Null until the backup store was read. */
-  #others: readonly OtherCluster[] | null = null;
+  #others: readonly OtherCluster[] = [];
+  /** By lineage. Null until the backup store was read. */
+  #activity: ReadonlyMap<string, Activity> | null = null;
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
     this.#clock = clock;
@@ -42,42 +47,57 @@ export class SharedStoreWatch {
   }
 
   /** The other clusters that have shown in the last minutes that they are running. */
-  get active(): readonly Pick<OtherCluster, 'lineage' | 'warning'>[] {
+  get active(): readonly OtherCluster[] {
     const sinceMs = this.#clock.nowMs() - forgetAfterMs;
-    return (this.#others ?? []).filter(({ activeAtMs }) => activeAtMs > sinceMs);
+    return this.#others.filter(
+      ({ lineage }) => (this.#activity?.get(lineage)?.atMs ?? sinceMs) > sinceMs,
+    );
   }
 
-  note(listing: Pick<Listing, 'entries' | 'alive'>, own: string): void {
-    const { entries, alive = [] } = listing;
+  note({ entries, alive = [] }: Pick<Listing, 'entries' | 'alive'>, own: string): void {
     const nowMs = this.#clock.nowMs();
     const records = dueAliveRecords({ entries, alive }, own);
     this.#due = records.length === 0 ? null : { records, readAtMs: nowMs };
-    const byLineage = snapshotsByLineage(entries);
-    const alongside = lineagesAlongside(entries, own);
-    const before = this.#others;
-    this.#others = [...byLineage].flatMap(([lineage, [newest]]) => {
-      const theirs = lastAliveNumber(alive, { lineage, other: own });
-      if (newest === undefined || (theirs === 0 && !alongside.includes(lineage))) return [];
-      const activity = `${newest.id} ${theirs}`;
-      const known = before?.find((one) => one.lineage === lineage);
+    const hasAsked = (lineage: string) => lastAliveNumber(alive, { lineage, other: own }) > 0;
+    const newestOfEach = [...snapshotsByLineage(entries).values()].flatMap(
+      ([newest]) => newest ?? [],
+    );
+    const activityOf = (newest: E2dEntry): Activity => {
+      const { lineage } = newest.record;
+      const written = alive.filter((one) => one.lineage === lineage).map(aliveRecordKey);
+      const mark = [newest.id, ...written, ...originalsOf([newest], lineage)].join();
+      const known = this.#activity?.get(lineage);
+      if (mark === known?.mark) return known;
       // After a start, only a record that awaits this cluster's answer can be recent.
-      const isActive =
-        before === null
-          ? theirs > 0 && records.some(({ other }) => other === lineage)
-          : activity !== known?.activity;
-      const relation = originalsOf(entries, lineage).includes(own)
-        ? 'a copy of this cluster'
-        : originalsOf(entries, own).includes(lineage)
-          ? 'the cluster that this one was copied from'
-          : 'another cluster';
-      const warning =
-        `${relation} uses the same backup store (S33): lineage ${lineage} of ` +
-        `${describeOwner(newest)}; give the copy its own --snapshot-backup-url, or stop the ` +
-        'cluster that is not in use';
-      const activeAtMs = isActive ? nowMs : (known?.activeAtMs ?? Number.NEGATIVE_INFINITY);
-      return [{ lineage, warning, activity, activeAtMs }];
-    });
+      const isWaiting = hasAsked(lineage) && records.some(({ other }) => other === lineage);
+      return { mark, atMs: this.#activity !== null || isWaiting ? nowMs : -Infinity };
+    };
+    this.#activity = new Map(newestOfEach.map((one) => [one.record.lineage, activityOf(one)]));
+    const alongside = lineagesAlongside(entries, own);
+    const last = alongside.length === 0 ? [] : lastLineages(entries);
+    const isOther = (lineage: string) =>
+      hasAsked(lineage) || (alongside.includes(lineage) && last.includes(lineage));
+    this.#others = newestOfEach
+      .filter(({ record }) => isOther(record.lineage))
+      .map((newest) => ({
+        lineage: newest.record.lineage,
+        warning: warningOf(newest, own, entries),
+      }));
   }
+}
+
+function warningOf(newest: E2dEntry, own: string, entries: Listing['entries']): string {
+  const { lineage } = newest.record;
+  const relation = originalsOf(entries, lineage).includes(own)
+    ? 'a copy of this cluster'
+    : originalsOf(entries, own).includes(lineage)
+      ? 'the cluster that this one was copied from'
+      : 'another cluster';
+  return (
+    `${relation} uses the same backup store (S33): lineage ${lineage} of ` +
+    `${describeOwner(newest)}; give the copy its own --snapshot-backup-url, or stop the cluster ` +
+    'that is not in use'
+  );
 }
 
 /** Writes alive records, and removes those that they replace. Several nodes may write the same. */

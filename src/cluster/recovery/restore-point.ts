@@ -1,4 +1,4 @@
-import type { Nodes } from '../../../machines/backup/owners.ts';
+import type { RestoringNodes } from '../../../machines/backup/owners.ts';
 import { newestIn } from '../../../machines/backup/planner/runs.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
@@ -51,7 +51,7 @@ function requesterOf(report: StatusReport | null, { listing }: BackupReader): Re
 }
 
 /** S33: describes a node and its live peers. An earlier release does not report enough for that. */
-export function nodesIn({ node, peers }: StatusReport): Nodes | undefined {
+export function nodesIn({ node, peers }: StatusReport): RestoringNodes | undefined {
   if (node.peerUrl === undefined) return undefined;
   const alive = peers.filter(({ liveness }) => liveness === 'alive');
   const peerUrls = [node.peerUrl, ...alive.map(({ peerUrl }) => peerUrl)];

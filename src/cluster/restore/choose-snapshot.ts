@@ -8,7 +8,6 @@ import type { BootstrapPlan, OperatorRestoreRequest } from '../../../machines/fa
 import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
 import { readDataEnd } from '../../adapters/etcd/data-dir/data-end.ts';
 import { readOwner } from '../../adapters/etcd/data-dir/wal-owner.ts';
-import type { TlsFiles } from '../../base/config/node-config.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { runWithPlan } from '../backup/change-log/follow-plan.ts';
 import { ByteCounter } from '../backup/formats/byte-counter.ts';
@@ -26,7 +25,6 @@ export interface ChooseDeps
     MemberProbeDeps,
     Pick<SnapshotSelection, 'foundFit' | 'newestSeen'> {
   readonly dataDir: string;
-  readonly tls: TlsFiles | null;
   /** The node that is looking for a snapshot to restore. */
   readonly seeker: RestoreRequester;
 }
@@ -49,7 +47,7 @@ export async function chooseFromStore(
     failure: staging.failure,
     admit: (plan) => admit(plan, backup, deps),
     membersIn: (verified) => staging.membersIn(verified),
-    askMember: askAllPorts(deps, signal),
+    askMember: askAllPorts(deps),
     refuseWhileAnswering: (members) => refuseWhileMembersRespond(members, deps),
   });
 }

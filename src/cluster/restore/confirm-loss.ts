@@ -73,13 +73,13 @@ async function probeLocalQuorum(
  */
 export async function confirmAbsence(
   members: readonly FormerMember[],
-  { endpoints, config }: Pick<NodeResources, 'endpoints' | 'config'>,
+  { endpoints, config, probePeer }: Pick<NodeResources, 'endpoints' | 'config' | 'probePeer'>,
   signal: AbortSignal,
 ): Promise<null> {
   const peers = members.map(({ id, peerUrl }) => {
     return { id, name: '', peerUrls: [peerUrl], clientUrls: [] };
   });
   const clientUrl = config.urls.clientAdvertise;
-  await refuseWhileMembersRespond(peers, { endpoints, clientUrl, signal });
+  await refuseWhileMembersRespond(peers, { endpoints, probePeer, clientUrl, signal });
   return null;
 }

@@ -1,4 +1,4 @@
-import type { Nodes } from '../../../machines/backup/owners.ts';
+import type { RestoringNodes } from '../../../machines/backup/owners.ts';
 import type { NodeEffects } from '../../../machines/effects.ts';
 import type { BootstrapPlan, ClusterRecord, PinnedSnapshot } from '../../../machines/facts.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
@@ -16,7 +16,7 @@ export interface ChosenSnapshot {
 export type SnapshotChoiceRequest = Pick<
   NodeEffects['chooseSnapshot']['input'],
   'order' | 'lineages' | 'foundFit' | 'isCopy'
-> & { readonly nodes?: Nodes };
+> & { readonly nodes?: RestoringNodes };
 
 /** The steps of a restore, on a real or a simulated machine. */
 export interface RestoreHost {
@@ -29,7 +29,7 @@ export interface RestoreHost {
   fetchAhead(
     lineages: readonly string[],
     signal: AbortSignal,
-    nodes?: Nodes,
+    nodes?: RestoringNodes,
   ): Promise<string | null>;
   /** Restores the plan's snapshot into the staging directory. */
   stageSnapshot(plan: BootstrapPlan, signal: AbortSignal): Promise<void>;

@@ -17,6 +17,7 @@ import type { CopySource } from './copy-source.ts';
 import type { ChosenSnapshot, RestoreHost, SnapshotChoiceRequest } from './host.ts';
 import type { Installed, ReceiptManager } from './receipt-manager.ts';
 import { refuseDataInPlace } from './refuse-existing-data.ts';
+import { peerProbeOf } from './restore-peers.ts';
 import type { RestoreStaging } from './staging.ts';
 import { resumeTakingBack, takeDataBack } from './undo-data-swap.ts';
 
@@ -95,7 +96,7 @@ async function choose(
         memory: requireBackupStore(deps).memory,
         clientUrl: config.urls.clientAdvertise,
         endpoints,
-        tls: config.tls,
+        probePeer: peerProbeOf(config),
         foundFit,
         etcd,
         clock,

@@ -1,10 +1,12 @@
-import type { Identity, Member, MemberId, MemberStatus } from '../../../machines/facts.ts';
+import type { Identity, Member, MemberStatus } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import type { MemberProbe } from '../../../machines/lifecycle/reset.ts';
 import { isListedAt, isNodeOfMember, quorumOf } from '../../../machines/quorum.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import { createEndpointPool, type EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
 import { isAccessRefused, toEtcdError } from '../../adapters/etcd/client/etcd-error.ts';
 import { readDatabaseMembers } from '../../adapters/etcd/data-dir/database-members.ts';
+import { deadline } from '../../base/clock/deadline.ts';
 import { clientUrlAt, hostOf } from '../../base/config/host-of.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
@@ -140,12 +142,12 @@ export async function fetchCurrentMembers(
  */
 export async function refuseWhileMembersRespond(
   members: readonly ClusterPeer[],
-  { endpoints, clientUrl, signal }: MemberProbeDeps,
+  deps: MemberProbeDeps,
 ): Promise<void> {
   const responses = await Promise.all(
-    withClientUrls(members, clientUrl).flatMap(({ id, name, clientUrls }) =>
-      clientUrls.map(async (url) =>
-        (await mayRespondAs(id, endpoints.at(url), signal)) ? name || `${id} at ${url}` : null,
+    withClientUrls(members, deps.clientUrl).flatMap((member) =>
+      member.clientUrls.map(async (url) =>
+        (await mayRespondAs(member, url, deps)) ? member.name || `${member.id} at ${url}` : null,
       ),
     ),
   );
@@ -169,6 +171,8 @@ export const howToCopy =
 
 export interface MemberProbeDeps {
   readonly endpoints: EndpointPool;
+  /** Reads the member list from a peer port. Absent in the simulation, which has no users. */
+  readonly probePeer?: ((peerUrl: string, signal: AbortSignal) => Promise<MemberProbe>) | undefined;
   /** This node's client URL. Other members are assumed to use the same port by default. */
   readonly clientUrl: string;
   readonly signal: AbortSignal;
@@ -179,20 +183,17 @@ export interface MemberProbeDeps {
  * machine may have this address by now (S33).
  */
 async function mayRespondAs(
-  memberId: MemberId,
-  endpoint: EtcdEndpoint,
-  signal: AbortSignal,
+  { id, peerUrls: [peerUrl = ''] }: ClusterPeer,
+  clientUrl: string,
+  { endpoints, probePeer, signal }: MemberProbeDeps,
 ): Promise<boolean> {
-  const options = { signal, timeoutMs: 1_000, isAnonymous: true };
   try {
-    return (await endpoint.status(options)).memberId === memberId;
+    const options = { signal, timeoutMs: 1_000, isAnonymous: true };
+    return (await endpoints.at(clientUrl).status(options)).memberId === id;
   } catch (error) {
     if (!isAccessRefused(toEtcdError(error))) return false;
-    // Some etcd versions need a user for the status, but not for the member list.
-    return endpoint.memberList({ ...options, linearizable: false }).then(
-      ({ members }) => members.some(({ id }) => id === memberId),
-      () => true,
-    );
+    const probe = await probePeer?.(peerUrl, signal).catch(() => null);
+    return probe?.kind !== 'answered' || probe.members.some((member) => member.id === id);
   }
 }
 
@@ -224,4 +225,12 @@ export async function refuseWhileServing(
         'cluster, then run "e2d restore ID".',
     },
   );
+}
+
+/** Returns the probe of peer ports. Its code is loaded on demand, because only restores need it. */
+export function peerProbeOf({ tls }: Pick<NodeConfig, 'tls'>) {
+  return async (peerUrl: string, signal: AbortSignal): Promise<MemberProbe> => {
+    const { probeMember } = await import('../recovery/probe-member.ts');
+    return probeMember(peerUrl, tls, deadline(3_000, signal));
+  };
 }

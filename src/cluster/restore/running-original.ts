@@ -1,4 +1,3 @@
-import { lineageOfNodes } from '../../../machines/backup/copies.ts';
 import { ancestryIn, lineagesSince } from '../../../machines/backup/lineages.ts';
 import { isOwnedBy } from '../../../machines/backup/owners.ts';
 import type { Requester } from '../../../machines/backup/planner/types.ts';
@@ -8,12 +7,8 @@ import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts
 import type { ClusterId, MemberId } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
-import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
-import { deadline } from '../../base/clock/deadline.ts';
-import type { TlsFiles } from '../../base/config/node-config.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
-import { probeMember } from '../recovery/probe-member.ts';
-import { type ClusterPeer, howToCopy } from './restore-peers.ts';
+import { type ClusterPeer, howToCopy, type MemberProbeDeps } from './restore-peers.ts';
 
 const timeoutMs = 3_000;
 
@@ -101,11 +96,18 @@ function lastRecordsOf(
   const { lineage } = chosen.record;
   const byLineage = snapshotsByLineage(entries);
   const since = lineagesSince(entries, lineage);
+  const owns = (name: string, by = nodes) =>
+    by !== undefined && isOwnedBy(byLineage.get(name) ?? [], by);
   const isOwn =
-    [...lineages, lineageOfNodes(entries, nodes)].includes(lineage) ||
-    (nodes !== undefined && isOwnedBy(byLineage.get(lineage) ?? [], nodes));
+    lineages.includes(lineage) || owns(lineage, nodes && { ...nodes, gossipLabel: null });
+  // A label that the later lineage has too says nothing.
+  const mayBeCopy = (later: string) => isOwn || (owns(lineage) && !owns(later));
   // Of a long line of restores, only the last lineages can still be running.
-  const asked = new Set([lineage, ...(isOwn ? since.slice(0, 1) : since.slice(-maxLaterLineages))]);
+  const later = since
+    .slice(1)
+    .slice(-maxLaterLineages)
+    .filter((name) => !mayBeCopy(name));
+  const asked = new Set([lineage, ...since.slice(0, 1), ...later]);
   return [...asked].flatMap((name) => byLineage.get(name)?.[0]?.record ?? []);
 }
 
@@ -118,32 +120,30 @@ function isAnswerOf(record: SnapshotRecord, { clusterId, memberIds }: Answer): b
   return record.members.some(({ id }) => memberIds.includes(id));
 }
 
-/** Asks the client ports. Any machine may have these addresses by now, so e2d does not log in. */
-export function askClientPorts(endpoints: EndpointPool, signal: AbortSignal): AskMember {
-  const ask = async (url: string): Promise<readonly Answer[]> => {
-    const options = { signal, timeoutMs, isAnonymous: true };
-    const status = await endpoints
-      .at(url)
-      .status(options)
-      .catch(() => null);
-    signal.throwIfAborted();
-    return status === null ? [] : [{ clusterId: status.clusterId, memberIds: [status.memberId] }];
+/**
+ * Asks the client ports, and the peer ports, which need no user even if authentication is on. Any
+ * machine may have these addresses by now, so e2d does not log in.
+ */
+export function askAllPorts({
+  endpoints,
+  probePeer,
+  signal,
+}: Omit<MemberProbeDeps, 'clientUrl'>): AskMember {
+  const askClientPort = async (url: string): Promise<readonly Answer[]> => {
+    const status = await endpoints.at(url).status({ signal, timeoutMs, isAnonymous: true });
+    return [{ clusterId: status.clusterId, memberIds: [status.memberId] }];
   };
-  return async ({ clientUrls }) => (await Promise.all(clientUrls.map(ask))).flat();
-}
-
-/** Also asks the peer ports, which answer without a user even if authentication is on. */
-export function askAllPorts(
-  { endpoints, tls }: { readonly endpoints: EndpointPool; readonly tls: TlsFiles | null },
-  signal: AbortSignal,
-): AskMember {
-  const askClients = askClientPorts(endpoints, signal);
-  const askPeer = async (url: string): Promise<readonly Answer[]> => {
-    const probe = await probeMember(url, tls, deadline(timeoutMs, signal)).catch(() => null);
-    signal.throwIfAborted();
+  const askPeerPort = async (url: string): Promise<readonly Answer[]> => {
+    const probe = await probePeer?.(url, signal);
     if (probe?.kind !== 'answered') return [];
     return [{ clusterId: probe.clusterId, memberIds: probe.members.map(({ id }) => id) }];
   };
-  return async (member) =>
-    (await Promise.all([askClients(member), ...member.peerUrls.map(askPeer)])).flat();
+  return async ({ clientUrls, peerUrls }) => {
+    const results = await Promise.allSettled([
+      ...clientUrls.map(askClientPort),
+      ...peerUrls.map(askPeerPort),
+    ]);
+    signal.throwIfAborted();
+    return results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
+  };
 }

@@ -1,5 +1,5 @@
 import type { BehaviorSubject, Observable, SchedulerLike, Subject } from 'rxjs';
-import type { Nodes } from '../../../machines/backup/owners.ts';
+import type { RestoringNodes } from '../../../machines/backup/owners.ts';
 import type { NodeEffects } from '../../../machines/effects.ts';
 import type {
   ClusterId,
@@ -13,6 +13,7 @@ import {
   type ClusterAffiliation,
   isForeignNode,
 } from '../../../machines/lifecycle/foreign-nodes.ts';
+import type { MemberProbe } from '../../../machines/lifecycle/reset.ts';
 import type { MachinePlacement } from '../../../machines/probe-facts.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
@@ -60,6 +61,8 @@ export interface NodeResources<HostType = unknown> {
   hooks?: LifecycleHookActors;
   /** One connection per client URL. */
   readonly endpoints: EndpointPool;
+  /** Reads the member list from a peer port. Absent in the simulation and in observe mode. */
+  readonly probePeer?: (peerUrl: string, signal: AbortSignal) => Promise<MemberProbe>;
   /** Our own etcd's client endpoint. */
   readonly own: EtcdEndpoint;
   /** The member probe interval in milliseconds. It is long while all is healthy. */
@@ -116,7 +119,7 @@ export function peersOf({ gossip, belonging }: NodeResources): readonly Peer[] {
 }
 
 /** S33: describes this node and its live peers, to find their cluster in the backup store. */
-export function nodesHere(resources: NodeResources): Nodes {
+export function nodesHere(resources: NodeResources): RestoringNodes {
   const { gossipLabel, urls } = resources.config;
   const alive = peersOf(resources).filter(({ liveness }) => liveness === 'alive');
   return { gossipLabel, peerUrls: [urls.peerAdvertise, ...alive.map(({ peerUrl }) => peerUrl)] };

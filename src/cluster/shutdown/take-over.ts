@@ -44,7 +44,7 @@ async function readCleanShutdown(
 
 /** Resolves once none of the old members has answered for `forMs` without a break. */
 export async function awaitSilence(
-  resources: Pick<NodeResources, 'endpoints' | 'config' | 'clock'>,
+  resources: Pick<NodeResources, 'endpoints' | 'config' | 'clock' | 'probePeer'>,
   { members, forMs }: NodeEffects['awaitSilence']['input'],
   signal: AbortSignal,
 ): Promise<null> {

@@ -1,4 +1,4 @@
-import type { Nodes } from '../../../machines/backup/owners.ts';
+import type { RestoringNodes } from '../../../machines/backup/owners.ts';
 import type {
   DataCheck,
   DataOwner,
@@ -205,7 +205,7 @@ export class SimulatedHost implements Host {
   async fetchAhead(
     lineages: readonly string[],
     signal: AbortSignal,
-    nodes?: Nodes,
+    nodes?: RestoringNodes,
   ): Promise<string | null> {
     const found = await fetchAhead(lineages, this.#restoreContext(signal), nodes);
     if (found === null) return null;

@@ -1,7 +1,7 @@
 import { snapshotBlocker } from '../../../../machines/backup/candidates.ts';
 import { lineageOfNodes, withoutOtherClusters } from '../../../../machines/backup/copies.ts';
 import { type History, historiesOfLineage } from '../../../../machines/backup/histories.ts';
-import type { Nodes } from '../../../../machines/backup/owners.ts';
+import type { RestoringNodes } from '../../../../machines/backup/owners.ts';
 import type { RestoreRequest } from '../../../../machines/backup/planner/types.ts';
 import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
 import type { OfferedPoint } from '../../../../machines/backup/snapshot-facts.ts';
@@ -32,7 +32,7 @@ const maxNamedPoints = 3;
 export function restoreTargetFor(
   lineage: string | null,
   { listing }: BackupReader,
-  nodes?: Nodes,
+  nodes?: RestoringNodes,
 ): RestoreRequester {
   const isStored = lineage !== null && hasLineage(listing.entries, lineage);
   return {

@@ -1,4 +1,4 @@
-import { endedAncestorsOf } from '../../../../machines/backup/lineages.ts';
+import { ownAncestorsOf } from '../../../../machines/backup/copies.ts';
 import {
   agesOf,
   planRetention,
@@ -192,9 +192,9 @@ async function planPruning(
   await backup.readTimes(segmentsToRead(retention));
   const plan = planRetention({ ...retention, times: backup.contents.times });
   const isWaiting =
-    isWanted && ancestors.length === 0 && endedAncestorsOf(entries, lineage).length > 0;
+    isWanted && ancestors.length === 0 && ownAncestorsOf(entries, lineage).length > 0;
   const waiting = mayBeCopy
-    ? 'Earlier lineages are kept for the first five minutes after a restore on other machines, in case their cluster is still running (S33).'
+    ? 'Earlier lineages are kept for the first five minutes after a restore, in case their cluster is still running (S33).'
     : `Earlier lineages are kept until lineage ${lineage} has passed a restore test, and all snapshots can be read (S6).`;
   return {
     plan,

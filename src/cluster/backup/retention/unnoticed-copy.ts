@@ -9,8 +9,9 @@ import { ShutdownLog } from '../../shutdown/shutdown-log.ts';
 const noticeMs = 5 * 60_000;
 
 /**
- * S33: tells whether a cluster was restored on other machines so recently that its original may
- * not have noticed yet. An original whose shutdown record was claimed has certainly ended (S29).
+ * S33: tells whether a cluster was restored so recently that its original may not have noticed
+ * yet. Equal addresses prove nothing, because two Kubernetes clusters can have the same names. An
+ * original has ended if it has shut down (S29), or if an operator replaced it on its own machines.
  */
 export async function mayBeUnnoticedCopy(
   objects: ObjectStore,
@@ -24,9 +25,10 @@ export async function mayBeUnnoticedCopy(
     // A clock that was far ahead must not stop retention for as long.
     if (sinceMs === undefined || Math.abs(nowMs - sinceMs) >= noticeMs) return false;
     const earlier = byLineage.get(ancestor) ?? [];
-    if (haveOtherOwners(later, earlier)) {
-      const { claim } = await new ShutdownLog(objects, ancestor, { signal }).latest();
-      if (claim?.by !== 'new-machines') return true;
+    if (later[0]?.record.parent?.replaces !== ancestor || haveOtherOwners(later, earlier)) {
+      const log = new ShutdownLog(objects, ancestor, { signal });
+      const shutdown = await log.latest();
+      if (!log.hasRecord(shutdown) || shutdown.claim?.by === 'member') return true;
     }
     later = earlier;
   }

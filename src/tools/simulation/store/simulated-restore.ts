@@ -1,4 +1,4 @@
-import type { Nodes } from '../../../../machines/backup/owners.ts';
+import type { RestoringNodes } from '../../../../machines/backup/owners.ts';
 import type { RestorePlan } from '../../../../machines/backup/planner/types.ts';
 import { ownDataId } from '../../../../machines/backup/snapshot-id.ts';
 import type { BootstrapPlan } from '../../../../machines/facts.ts';
@@ -18,7 +18,7 @@ import {
 import type { ChosenSnapshot, SnapshotChoiceRequest } from '../../../cluster/restore/host.ts';
 import { RepeatedFailure } from '../../../cluster/restore/repeated-failure.ts';
 import type { ClusterPeer } from '../../../cluster/restore/restore-peers.ts';
-import { askClientPorts } from '../../../cluster/restore/running-original.ts';
+import { askAllPorts } from '../../../cluster/restore/running-original.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { keyspaceOnDisk } from '../etcd/keyspace-stream.ts';
 import type { E2dProcess } from '../machine.ts';
@@ -79,7 +79,7 @@ function failureOf(e2dProcess: E2dProcess): RepeatedFailure {
 export async function fetchAhead(
   lineages: readonly string[],
   context: RestoreContext,
-  nodes?: Nodes,
+  nodes?: RestoringNodes,
 ): Promise<{ readonly id: string; readonly keyspace: Keyspace } | null> {
   const { listing, contents } = await listBackupStore(lineages, context, nodes);
   const id = await findUsableSnapshot(listing);
@@ -90,7 +90,7 @@ export async function fetchAhead(
 async function listBackupStore(
   lineages: readonly string[],
   context: RestoreContext,
-  nodes?: Nodes,
+  nodes?: RestoringNodes,
 ) {
   const contents = new Map<string, Keyspace>();
   const { snapshots, ...requester } = await requireBackupStore(context).openForRestore(
@@ -171,7 +171,7 @@ async function refuseWhileMembersAnswer(
 function askMember(member: ClusterPeer, { e2dProcess, signal }: RestoreContext) {
   const { address, world } = e2dProcess.machine;
   const pool = createEndpointPool({}, (url) => world.etcd.endpoint(address, url));
-  return askClientPorts(pool, signal)(member).finally(() => pool.close());
+  return askAllPorts({ endpoints: pool, signal })(member).finally(() => pool.close());
 }
 
 function accessOf({ e2dProcess }: RestoreContext): StoreAccess {

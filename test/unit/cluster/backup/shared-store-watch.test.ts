@@ -7,7 +7,7 @@ import {
 } from '../../../../src/cluster/backup/shared-store-watch.ts';
 import { ShutdownLog } from '../../../../src/cluster/shutdown/shutdown-log.ts';
 import { second } from '../../../support/built-backup.ts';
-import { SharedStore, takenOn } from '../../../support/shared-store.ts';
+import { parentAt, SharedStore, takenOn } from '../../../support/shared-store.ts';
 import { buildRestoreTest, defaultPolicy } from './listing/build-entries.ts';
 
 const { signal } = new AbortController();
@@ -66,6 +66,17 @@ test('S33: the original warns again when a copy that never answers takes a snaps
   expect(live.warnings()).toHaveLength(1);
 });
 
+test('S33: a copy that has stopped causes no warning after the original’s next restore', async () => {
+  const store = new SharedStore().alive('live', 'copy', 3).alive('copy', 'live', 2);
+  const watch = new SharedStoreWatch({ nowMs: () => 0 });
+  watch.note(await store.listing(), 'live2');
+  const parent = { ...parentAt(store.live), replaces: 'live' };
+  store.snapshot(200, { lineage: 'live2', parent, ...takenOn(['a1']) });
+  watch.note(await store.listing(), 'live2');
+  watch.note(await store.alive('live2', 'copy').listing(), 'live2');
+  expect(watch.active).toEqual([]);
+});
+
 test('S33: an unrelated lineage is asked once, and causes a warning only if it answers', async () => {
   const [store, clock] = [new SharedStore({ copy: { parent: null } }), { ms: 0 }];
   const live = nodeOf(store, 'live', clock);
@@ -77,7 +88,7 @@ test('S33: an unrelated lineage is asked once, and causes a warning only if it a
   expect(live.warnings()).toEqual([expect.stringMatching(/^another cluster uses/)]);
 });
 
-test('S33: a restore on other machines prunes nothing of its parent until that could have objected', async () => {
+test('S33: a restored cluster prunes nothing of its parent until that could have objected', async () => {
   const prunedWith = async (store: SharedStore, afterMs: number) => {
     const proof = JSON.stringify(buildRestoreTest('proven'));
     store.objects.put(restoreTestKey(store.copy.id, second(101)), proof);
@@ -90,9 +101,14 @@ test('S33: a restore on other machines prunes nothing of its parent until that c
   expect(await prunedWith(store, 120_000)).toEqual([]);
   expect(await prunedWith(store, 300_000)).toEqual([store.live.id]);
 
-  const inPlace = new SharedStore({ copy: { ...copy, ...takenOn(['a1']) } });
-  expect(await prunedWith(inPlace, 1_000)).toEqual([store.live.id]);
-  const nodes = [{ nodeId: 'n', name: 'b1', peerUrl: 'http://b1:2380' }];
-  await new ShutdownLog(store.objects, 'live', { signal }).claim(1, { by: 'new-machines', nodes });
+  const inPlace = { ...copy, ...takenOn(['a1']) };
+  expect(await prunedWith(new SharedStore({ copy: inPlace }), 1_000)).toEqual([]);
+  const parent = { ...parentAt(store.live), replaces: 'live' };
+  const rolledBack = new SharedStore({ copy: { ...inPlace, parent } });
+  expect(await prunedWith(rolledBack, 1_000)).toEqual([store.live.id]);
+  await new ShutdownLog(store.objects, 'live', { signal }).addRecord(1, {
+    revision: 10,
+    raftIndex: 1,
+  });
   expect(await prunedWith(store, 1_000)).toEqual([store.live.id]);
 });

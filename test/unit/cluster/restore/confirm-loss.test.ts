@@ -77,13 +77,17 @@ test('refuses a rebuild if quorum is back, even if only at the second check', as
 });
 
 describe('a member of a lost cluster', () => {
-  const checkAbsence = async (status: (options: object) => Promise<unknown>, others = {}) => {
+  const checkAbsence = async (status: (options: object) => Promise<unknown>, probePeer?) => {
     const { resources } = await nodeOn({});
     const endpoints = scriptedPool(
-      scriptedEndpoint('http://10.0.0.9:2379', { status: status as never, ...others }),
+      scriptedEndpoint('http://10.0.0.9:2379', { status: status as never }),
     );
     const former = [{ id: 'm9', peerUrl: 'http://10.0.0.9:2380' }];
-    return confirmAbsence(former, { ...resources, endpoints }, new AbortController().signal);
+    return confirmAbsence(
+      former,
+      { ...resources, endpoints, probePeer },
+      new AbortController().signal,
+    );
   };
   const refusing = (code: EtcdError['code'], message: string) => () =>
     Promise.reject(new EtcdError(code, message));
@@ -103,17 +107,15 @@ describe('a member of a lost cluster', () => {
     await expect(checkAbsence(status)).resolves.toBeNull();
   });
 
-  test('S33: a stranger that asks for a user gets no password, and is told by its members', async () => {
+  test('S33: a stranger that asks for a user gets no password, and is told by its peer port', async () => {
     const calls: object[] = [];
     const status = (options: object) => {
       calls.push(options);
       return refusing('unauthenticated', 'no user')();
     };
-    const memberList = async (options: object) => {
-      calls.push(options);
-      return { members: [{ id: 'm1' }] };
-    };
-    await expect(checkAbsence(status, { memberList })).resolves.toBeNull();
-    expect(calls).toMatchObject([{ isAnonymous: true }, { isAnonymous: true }]);
+    const listing = (id: string) => async () => ({ kind: 'answered', members: [{ id }] });
+    await expect(checkAbsence(status, listing('m1'))).resolves.toBeNull();
+    expect(calls).toMatchObject([{ isAnonymous: true }]);
+    await expect(checkAbsence(status, listing('m9'))).rejects.toThrow('still responding');
   });
 });

@@ -40,6 +40,15 @@ test('S33: a later lineage is asked too, but a copy never blocks its original', 
   expect(await running(new SharedStore().alive('live', 'copy'), copyRuns)).toBeNull();
 });
 
+test('S33: the label of a cluster does not excuse a restore of its earlier lineage', async () => {
+  const store = new SharedStore({ live: { gossipLabel: 'prod' }, copy: { gossipLabel: 'prod' } });
+  const { entries } = await store.listing();
+  const chosen = entries.find(({ id }) => id === store.live.id);
+  const seeker = { lineages: [], nodes: nodesAt(['c1'], 'prod') };
+  const askMember = answering({ b1: 'of-b1' });
+  expect(await findRunningOriginal(chosen, entries, { seeker, askMember })).not.toBeNull();
+});
+
 test('S28: the refusal names the own backup of an original that was lost before it noticed its copy', async () => {
   const store = new SharedStore();
   const { entries } = await store.listing();

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { endedAncestorsOf } from '../../../../machines/backup/lineages.ts';
+import { ownAncestorsOf } from '../../../../machines/backup/copies.ts';
 import { renderSnapshots } from '../../../../src/cli/snapshot/render-list.ts';
 import {
   bestRestorablePoint,
@@ -93,8 +93,19 @@ describe('S33: once the original has recorded that it is alive', () => {
   });
 
   test('the copy does not prune the original', async () => {
-    expect(endedAncestorsOf((await new SharedStore().listing()).entries, 'copy')).toEqual(['live']);
-    expect(endedAncestorsOf((await shared().listing()).entries, 'copy')).toEqual([]);
+    expect(ownAncestorsOf((await new SharedStore().listing()).entries, 'copy')).toEqual(['live']);
+    expect(ownAncestorsOf((await shared().listing()).entries, 'copy')).toEqual([]);
+  });
+
+  test('the original still gets its data after it has pruned the lineage that noticed', async () => {
+    const store = labelled('prod', 'staging');
+    store.snapshot(200, {
+      lineage: 'live2',
+      parent: parentAt(store.live),
+      ...takenOn(['c1'], 'prod'),
+    });
+    await store.lose(store.live.id);
+    expect(await restored(store, { nodes: nodesAt(['d1'], 'prod') })).toBe('live2');
   });
 
   test('advice never offers the copy to the original', async () => {
@@ -139,9 +150,24 @@ describe('S33: without evidence that both ran at the same time', () => {
     expect(await restored(flushed.alive('live', 'copy', 2), { nodes: atHome })).toBe('live');
   });
 
+  test('a copy of an earlier lineage does not prune the original’s past', async () => {
+    const store = new SharedStore();
+    store.snapshot(200, { lineage: 'live2', parent: parentAt(store.live), ...takenOn(['a1']) });
+    const { entries } = await store.listing();
+    expect(ownAncestorsOf(entries, 'copy')).toEqual([]);
+    expect(ownAncestorsOf(entries, 'live2')).toEqual(['live']);
+  });
+
   test('nodes with the label of the original do not get a lineage with another label', async () => {
-    const store = new SharedStore({ live: { gossipLabel: 'prod' }, copy: { gossipLabel: 'test' } });
-    expect(await restored(store, { nodes: nodesAt(['c1'], 'prod') })).toBe('ambiguous');
+    const labels = { live: { gossipLabel: 'prod' }, copy: { gossipLabel: 'test' } };
+    const automatic = new SharedStore(labels);
+    const parent = { ...automatic.copy.parent, leftBehind: 'a1b2c3' };
+    const store = new SharedStore({ ...labels, copy: { ...labels.copy, parent } });
+    const nodes = nodesAt(['c1'], 'prod');
+    expect(await restored(store, { nodes })).toBe('ambiguous');
+    expect(await restored(store, { nodes }, { kind: 'revision', revision: 100 })).toBe('ambiguous');
     expect(await restored(store, { nodes: nodesAt(['c1'], 'test') })).toBe('copy');
+    // A cluster that moved to another label after a shutdown can move back.
+    expect(await restored(automatic, { nodes })).toBe('copy');
   });
 });

@@ -107,6 +107,14 @@ describe('S33: a split', () => {
     expect(yields(sees(leader(), other({ yields: true })).send(noQuorum))).toBe(false);
   });
 
+  test('moves no clients either if the other cluster was restored from this one', () => {
+    const restored = (changes = {}) =>
+      larger({ parentLineage: 'l1', withstands: true, ...changes });
+    const unready = sees(leader(labelled, { withstood: ['l2'] }), restored());
+    expect(yields(sees(unready, restored({ status: 'starting' })))).toBe(true);
+    expect(yields(sees(unready, restored({ status: 'stopping', liveness: 'left' })))).toBe(true);
+  });
+
   test('keeps a cluster without quorum from sharing the clients of one that serves', () => {
     expect(yields(sees(leader().send(noQuorum), other()))).toBe(true);
   });

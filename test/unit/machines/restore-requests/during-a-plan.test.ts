@@ -150,3 +150,19 @@ test('S4: an operator can name another snapshot while the chosen one keeps faili
   expect(run.state).toBe('active.restoringFromSnapshot.choosing');
   expect(run.input('chooseSnapshot').order).toEqual(order);
 });
+
+test.each([
+  ['E2D_STORE_UNREACHABLE', 'approve'],
+  ['E2D_RESTORE_REFUSED', undefined],
+])('S33: an approval outlasts an outage, but not a refusal: %s', (code, kind) => {
+  const peers = [peer('b', { data: 'lost' }), peer('c', { data: 'lost' })];
+  const order = { kind: 'approve', snapshotId: 's0', lineage: null } as const;
+  const run = new ChartRun()
+    .done('prepare', prepared({ store: 'snapshot' }))
+    .send({ type: 'gossip.changed', atMs: 0, peers })
+    .fails('chooseSnapshot', 'E2D_SNAPSHOT_CORRUPT')
+    .send({ type: 'operator.restore.requested', order })
+    .fails('chooseSnapshot', code)
+    .elapse('restoreRetry');
+  expect(run.context.order?.kind).toBe(kind);
+});

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { aliveRecordIsDue } from '../../../../machines/backup/proving-alive.ts';
+import { aliveRecordIsDue } from '../../../../machines/backup/recording-alive.ts';
 import { aliveProbe, seesCopy } from '../../../support/backup-walks.ts';
 import { peer } from '../../../support/builders.ts';
 
@@ -42,4 +42,11 @@ test('S33: a cluster that does not step down for its rival records that it is al
   const { context } = seesCopy().snapshot.charts.backup;
   const identity = { ...context.identity, withstood: ['l2'] };
   expect(aliveRecordIsDue({ ...context, identity, peers: [successor] })).toBe(true);
+});
+
+test('S33: new machines that took over stop the records only of the lineage that they took', () => {
+  const { context } = seesCopy().snapshot.charts.backup;
+  const isDueAfterTakeoverOf = (lineage: string) =>
+    aliveRecordIsDue({ ...context, shutdownCheck: { kind: 'taken', lineage, nodes: [] } });
+  expect(['l1', 'l0'].map(isDueAfterTakeoverOf)).toEqual([false, true]);
 });

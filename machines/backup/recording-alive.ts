@@ -1,5 +1,6 @@
 import { isBackupOnly } from '../backup-only/decisions.ts';
 import { descendsFromAny } from '../lifecycle/ancestry.ts';
+import { takeoverOf } from '../lifecycle/clean-shutdown.ts';
 import { rivalsOf } from '../lifecycle/rival-clusters.ts';
 import { isSettled, quorumIsHeld } from '../local-member/status.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
@@ -25,7 +26,8 @@ export function aliveRecordIsNotDue(context: BackupContext): boolean {
 /** The other lineage may have replaced this one after a shutdown (S29) or an outage (S15). */
 function mayStepDown(context: BackupContext): boolean {
   const { shutdownCheck, identity } = context;
-  if (shutdownCheck !== undefined && shutdownCheck.kind !== 'clear') return true;
+  const isUnchecked = shutdownCheck?.kind === 'pending' || shutdownCheck?.kind === 'unreachable';
+  if (isUnchecked || takeoverOf(context) !== null) return true;
   return rivalsOf(context).some((rival) => !descendsFromAny(rival, identity.withstood ?? []));
 }
 
