@@ -68,7 +68,7 @@ export interface RestoreProgress {
   /** The operator's request. */
   readonly order: OperatorRestoreRequest | null;
   /** True if this node has decided to restore the source of `--restore-from`. */
-  readonly isCopy?: boolean;
+  readonly isFromSource?: boolean;
 }
 
 export function planStep(facts: PlanFacts): PlanStep {
@@ -199,7 +199,7 @@ function stepForProposal(facts: PlanFacts, coordinator: Peer): PlanStep {
   const proposal = coordinator.plan?.proposal;
   // S33: a node whose own backup store has a snapshot never takes another cluster's data instead.
   const proposesCopy = idInSource(proposal?.snapshot?.id ?? '') !== null;
-  if (proposesCopy !== (facts.restore?.isCopy === true)) {
+  if (proposesCopy !== (facts.restore?.isFromSource === true)) {
     return {
       kind: 'wait',
       reason:
@@ -287,7 +287,10 @@ function stepAsCoordinator(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
     ({ nodeId }) => facts.peers.find((peer) => peer.nodeId === nodeId)?.plan?.id !== plan.id,
   );
   return unacknowledged
-    ? { kind: 'wait', reason: `${unacknowledged.name} is not ready to start the new cluster yet` }
+    ? {
+        kind: 'wait',
+        reason: `${unacknowledged.name} is not ready to start the new cluster yet. To see why, run "e2d status" there`,
+      }
     : { kind: 'commit', plan };
 }
 

@@ -24,7 +24,7 @@ export function askForOneSource(facts: LifecycleFacts, situation: string): Decis
   return {
     kind: 'ask',
     rule: 'S7',
-    reason: `${situation}, but this node and ${namesOf(others)} differ in what to start from`,
+    reason: `${situation}, but this node and ${namesOf(others)} differ in --restore-from or --restore-point`,
     ...advise(
       takeAction('change-flags', 'Give all nodes the same --restore-from and --restore-point.'),
     ),
@@ -58,9 +58,15 @@ export function decideCopy(facts: LifecycleFacts, situation: string): Decision |
 /** S28: `point` is the nearest one that the source can restore. */
 export function adviceOnSource(point: string | undefined) {
   return advise(
-    takeAction('repair-backup-store', 'Make the source complete and readable. e2d keeps trying.'),
+    takeAction(
+      'repair-backup-store',
+      'If the source lacks objects, or this node lacks access or a key, fix that. e2d keeps trying.',
+    ),
     ...(point === undefined ? [] : [restartWith(['--restore-point', point], 'all nodes')]),
-    takeAction('change-flags', 'Or correct --restore-from. Without it, the cluster starts empty.'),
+    takeAction(
+      'change-flags',
+      'Or correct --restore-from. If you remove --restore-from, the cluster starts empty.',
+    ),
   );
 }
 

@@ -66,6 +66,10 @@ export const commands: readonly Command[] = [
         does: 'Run one of several clusters on this machine, from /etc/e2d/events.yaml',
         line: 'e2d run --cluster-name events',
       },
+      {
+        does: 'Start a copy of another cluster from its backups, or from a replica of them',
+        line: 'e2d run --restore-from s3://BUCKET/prod --snapshot-backup-url s3://BUCKET/staging',
+      },
     ],
     load: () => import('./commands/run.ts'),
   },

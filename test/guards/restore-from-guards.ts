@@ -34,7 +34,7 @@ export const restoreFromGuards: readonly Guard[] = [
     guard: 'a node follows a plan only from the place that it would restore itself',
     prevents: 'A cluster with backups of its own is replaced by the data of its source.',
     file: 'machines/lifecycle/plan.ts',
-    find: 'if (proposesCopy !== (facts.restore?.isCopy === true)) {',
+    find: 'if (proposesCopy !== (facts.restore?.isFromSource === true)) {',
     without: 'if (false) {',
     caughtBy: caughtBy('S33: a node follows a plan only from the place that it would restore'),
   },

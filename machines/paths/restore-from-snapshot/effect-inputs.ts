@@ -52,7 +52,7 @@ export function choiceRequest(context: RestoreContext): EffectInput<'chooseSnaps
 }
 
 export function fetchRequest(context: RestoreContext): EffectInput<'fetchAhead'> {
-  const source = decidedToCopy(context.decision) && ({ isCopy: true } as const);
+  const source = decidedToCopy(context.decision) && ({ isFromSource: true } as const);
   return { lineages: ownLineages(context), ...source, ...reasonFromDecision(context) };
 }
 

@@ -29,13 +29,13 @@ export const restoreActors = {
       /** The newest valid snapshot of each other node, or null if there are no other nodes. */
       readonly foundFit: readonly string[] | null;
       /** The snapshot comes from the source of `--restore-from`, not from the backup store. */
-      readonly isCopy?: true;
+      readonly isFromSource?: true;
     },
     { readonly choice: PinnedSnapshot; readonly passedOver: readonly string[] }
   >('Downloads the newest valid snapshot, and reports why newer ones were skipped.'),
   /** Decides nothing. `fit` is the newest snapshot that this node found to be valid. */
   fetchAhead: effect<
-    { readonly lineages: readonly string[]; readonly isCopy?: true },
+    { readonly lineages: readonly string[]; readonly isFromSource?: true },
     { readonly fit: string | null }
   >('Downloads in advance the snapshot that the coordinator is likely to choose.'),
   stageSnapshot: effect<{ readonly plan: BootstrapPlan }, { readonly planId: string }>(

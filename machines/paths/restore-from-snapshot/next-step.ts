@@ -11,11 +11,11 @@ import type { RestoreContext, RestoreUpdate } from './context.ts';
 
 export function chooseNextStep(context: RestoreContext): RestoreUpdate {
   const { hasFetched, order } = context;
-  const isCopy = decidedToCopy(context.decision);
+  const isFromSource = decidedToCopy(context.decision);
   // The cluster's own backup store may have got a snapshot since this node chose from the source.
-  const isFromSource = idInSource(context.choice?.id ?? '') !== null;
-  const choice = isFromSource === isCopy ? context.choice : null;
-  const update = nextPlanStep(context, { choice, hasFetched, order, isCopy });
+  const choseFromSource = idInSource(context.choice?.id ?? '') !== null;
+  const choice = choseFromSource === isFromSource ? context.choice : null;
+  const update = nextPlanStep(context, { choice, hasFetched, order, isFromSource });
   // The cluster keeps accepting writes while this node waits, so it needs a new final snapshot
   // (S2).
   return update.planStep.kind === 'wait' ? { ...update, securedPlan: null } : update;

@@ -123,7 +123,7 @@ async function decideConfig(
   );
   const restoreFrom =
     (origins.has('restore-from') || origins.has('restore-point')) &&
-    (await import('./restore-from.ts')).decideRestoreFrom(values, origins, context);
+    (await (await import('./restore-from.ts')).decideRestoreFrom(values, origins, context));
   reportUnreadableKeys(values, origins, { environment, findings });
   const { tls } = security;
   const listeners = await decideListeners({ values, origins, tls, environment }, findings);

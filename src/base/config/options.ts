@@ -8,7 +8,7 @@ import { snapshotOptions } from './snapshot-options.ts';
 
 const restorePoint = kinds.matching(
   /^(latest|\d{1,15}|\d{4}-\d\d-\d\dT[\d:.]+(Z(-\S+)?|[+-]\d\d:\d\d))$/,
-  'latest, a revision, a time such as 2026-11-21T10:00:00Z, or a snapshot ID',
+  'latest, a revision, a time with Z or an offset (2026-11-21T10:00:00Z), or a snapshot ID',
   'POINT',
 );
 

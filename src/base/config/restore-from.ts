@@ -1,5 +1,7 @@
 import { resolve } from 'node:path';
+import { deadline, subscribe } from '../clock/deadline.ts';
 import { E2dError, textWithRemedy } from '../errors/e2d-error.ts';
+import { realPathOf } from '../files/mounts.ts';
 import type { HostEnvironment } from './host-environment.ts';
 import type { RestoreFromConfig, SnapshotConfig } from './node-config.ts';
 import type { OptionValues } from './options.ts';
@@ -19,11 +21,11 @@ interface Context {
  * Returns the source of `--restore-from`, or null if it is missing or wrong. Every mistake stops
  * the start, because a node that ignored it would create an empty cluster (S7).
  */
-export function decideRestoreFrom(
+export async function decideRestoreFrom(
   values: OptionValues,
   origins: Origins,
   { environment, findings: { problems } }: Context,
-): RestoreFromConfig | null {
+): Promise<RestoreFromConfig | null> {
   const { 'restore-from': given, 'restore-point': point } = values;
   const [label, pointLabel] = (['restore-from', 'restore-point'] as const).map((name) =>
     optionLabel(name, origins),
@@ -36,7 +38,7 @@ export function decideRestoreFrom(
   try {
     const snapshots = sourceConfig(given, values, environment.cwd);
     if (snapshots === null) return null;
-    if (isSameStore(snapshots, decideSnapshots(values, environment), environment.cwd)) {
+    if (await isSameStore(snapshots, decideSnapshots(values, environment), environment.cwd)) {
       problems.push(
         `${label} is this cluster's own backup store. Give a copy its own ` +
           '--snapshot-backup-url. To restore a lost cluster, remove --restore-from.',
@@ -108,20 +110,34 @@ function withS3(store: StoreSettings, changed: Partial<StoreSettings['s3']>): St
   return { ...store, s3: { ...store.s3, ...changed } };
 }
 
-/** Another name for the same place does no harm: the source is read only while that is empty. */
-function isSameStore(source: SnapshotConfig, own: SnapshotConfig | null, cwd: string): boolean {
-  const nameOf = ({ url, store }: SnapshotConfig) => {
+/** S33: a copy that backs up to its source would take over the original's shutdown record. */
+async function isSameStore(
+  source: SnapshotConfig,
+  own: SnapshotConfig | null,
+  cwd: string,
+): Promise<boolean> {
+  const nameOf = async ({ url, store }: SnapshotConfig) => {
     const location = parseStoreUrl(url);
-    if (location.kind === 'file') return resolve(cwd, location.path);
+    if (location.kind === 'file') return followLinks(resolve(cwd, location.path));
     const service =
       location.kind === 's3' ? (location.endpoint ?? store.s3.endpoint) : store.azureAccount;
     return `${location.place} ${service}`;
   };
   try {
-    return own !== null && nameOf(own) === nameOf(source);
+    return own !== null && (await nameOf(own)) === (await nameOf(source));
   } catch (error) {
     // `checkSnapshots` reports an invalid --snapshot-backup-url.
     if (error instanceof E2dError) return false;
     throw error;
   }
+}
+
+const followLinksTimeoutMs = 10_000;
+
+/** A network mount that hangs must not keep a node with data from starting. */
+function followLinks(path: string): Promise<string> {
+  return new Promise((done) => {
+    subscribe(deadline(followLinksTimeoutMs), () => done(path));
+    void realPathOf(path).then(done);
+  });
 }

@@ -25,8 +25,9 @@ export function previewLines(plan: ResetPlan): readonly string[] {
 
 const nextStart =
   'the node joins a running cluster if it finds one. Otherwise, if its backup store holds ' +
-  'backups, it restores the latest one or waits for "e2d restore". To create an empty cluster, ' +
-  'reset every node, and change --snapshot-backup-url to an empty location or remove it.';
+  'backups, it restores the latest one or waits for "e2d restore". Without backups, it restores ' +
+  'the source in --restore-from, if that is set. To create an empty cluster, reset every node, ' +
+  'remove --restore-from, and change --snapshot-backup-url to an empty location or remove it.';
 
 export function warningsOf({ found, membership, cluster }: ResetPlan): readonly string[] {
   const names = [...new Set(membership.members.map(({ name }) => name))];

@@ -1,5 +1,12 @@
-import { historiesOfLineage } from '../../../machines/backup/histories.ts';
-import { type RestorableRange, rangesOf } from '../../../machines/backup/planner/ranges.ts';
+import { type History, historiesOfLineage } from '../../../machines/backup/histories.ts';
+import {
+  continuityOf,
+  type RestorableRange,
+  rangesOf,
+} from '../../../machines/backup/planner/ranges.ts';
+import { revisions } from '../../../machines/backup/planner/refusals.ts';
+import type { Requester, StoreContents } from '../../../machines/backup/planner/types.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { isE2dEntry, snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import { sanitizeLines } from '../../base/errors/sanitize.ts';
@@ -8,6 +15,7 @@ import type { Invocation } from '../command.ts';
 import { table } from '../output/table.ts';
 import { isOn } from '../own-flags.ts';
 import { readBackup } from './backup-history.ts';
+import { missingKeysOf } from './render-list.ts';
 import { ownerLines } from './render-owners.ts';
 import { printWarnings, type StoreSession } from './session.ts';
 
@@ -18,10 +26,10 @@ export async function listRanges(session: StoreSession, invocation: Invocation):
   const lineages = [...snapshotsByLineage(entries).keys()];
   for (const lineage of lineages) await backup.listLogs(lineage);
   const requester = backup.requester(restoreTargetFor(null, backup));
-  const ranges = lineages
-    .flatMap((lineage) =>
-      historiesOfLineage(entries, lineage).filter((one) => one.lineage === lineage),
-    )
+  const histories = lineages.flatMap((lineage) =>
+    historiesOfLineage(entries, lineage).filter((one) => one.lineage === lineage),
+  );
+  const ranges = histories
     .flatMap((history) => rangesOf(history, backup.contents, requester))
     .sort((a, b) => b.fromMs - a.fromMs)
     .map(({ fromMs, toMs, ...range }) => ({
@@ -29,14 +37,7 @@ export async function listRanges(session: StoreSession, invocation: Invocation):
       from: utcSeconds(fromMs),
       to: utcSeconds(toMs),
     }));
-  const failures = entries
-    .filter(isE2dEntry)
-    .flatMap(({ id, proof }) =>
-      proof?.withoutChanges
-        ? [`The changes after snapshot ${id} failed a restore test: ${proof.withoutChanges}`]
-        : [],
-    );
-  printWarnings(failures, invocation);
+  printWarnings(failedTests(entries), invocation);
   const { terminal } = invocation;
   if (isOn('json', invocation)) {
     const { place } = session.snapshots.catalogue.store.objects;
@@ -50,6 +51,7 @@ export async function listRanges(session: StoreSession, invocation: Invocation):
     lineage,
   ]);
   const notes = [
+    ...histories.flatMap((history) => gapNotes(history, backup.contents, requester)),
     ...ranges.filter(({ selectBy }) => selectBy === 'snapshotAndRevision').map(ambiguityNote),
     ...(ranges.some(({ selectBy }) => selectBy === 'snapshot') ? [snapshotOnlyNote] : []),
   ];
@@ -58,7 +60,7 @@ export async function listRanges(session: StoreSession, invocation: Invocation):
       ? [
           lineages.length === 0
             ? 'The backup store holds no snapshot taken by e2d.'
-            : 'No range can be restored. If the backups are encrypted, pass their key.',
+            : `No range can be restored. ${remedyForNoRange(entries, session)}`,
         ]
       : [
           ...table(['FROM', 'TO', 'REVISIONS', 'LINEAGE'], rows, []),
@@ -78,4 +80,35 @@ function ambiguityNote(range: Omit<RestorableRange, 'fromMs' | 'toMs'>): string 
     `Revisions ${range.fromRevision} to ${range.toRevision} can also mean another history. To ` +
     `restore one from this range, pass ${range.snapshotId}@REVISION.`
   );
+}
+
+function failedTests(entries: readonly SnapshotEntry[]): readonly string[] {
+  return entries
+    .filter(isE2dEntry)
+    .flatMap(({ id, proof }) =>
+      proof?.withoutChanges
+        ? [`The changes after snapshot ${id} failed a restore test: ${proof.withoutChanges}`]
+        : [],
+    );
+}
+
+/** A gap between two ranges shows in the table, but a gap after the last one does not. */
+function gapNotes(
+  history: History,
+  contents: StoreContents,
+  requester: Requester,
+): readonly string[] {
+  const { unbrokenFromMs, gaps } = continuityOf(history, contents, requester);
+  const gap = gaps.at(-1);
+  if (unbrokenFromMs !== null || gap === undefined) return [];
+  return [
+    `Gap in lineage ${history.lineage}: ${revisions(gap.from, gap.to)} cannot be restored. ` +
+      'Later revisions are stored, but an object or key that leads to them is missing.',
+  ];
+}
+
+function remedyForNoRange(entries: readonly SnapshotEntry[], { snapshots }: StoreSession): string {
+  return missingKeysOf(entries, snapshots.keys).length > 0
+    ? 'The backups are encrypted. Pass their key.'
+    : 'To see what is wrong with each snapshot, run "e2d snapshot list".';
 }

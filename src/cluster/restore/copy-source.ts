@@ -2,6 +2,7 @@ import { basename } from 'node:path';
 import type { RestorePlan, RestoreRequest } from '../../../machines/backup/planner/types.ts';
 import type { RestoreSourceReading } from '../../../machines/backup/snapshot-facts.ts';
 import { copyId, idInSource } from '../../../machines/backup/snapshot-id.ts';
+import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { jumpsBeyond, revisionsOf } from '../../../machines/backup/stored-lineage.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
 import type { OpenStore } from '../../adapters/object-stores/object-store.ts';
@@ -100,10 +101,17 @@ export class CopySource {
     const { entries, problems } = backup.listing;
     if (entries.length === 0) {
       const message = ['It has no complete snapshot.', ...problems.slice(0, 3)].join(' ');
-      throw new E2dError(message, { code: 'E2D_SNAPSHOT_UNKNOWN' });
+      throw new E2dError(message, { code: 'E2D_RESTORE_SOURCE' });
+    }
+    const { point } = this.#config;
+    const lacksPoint =
+      point !== 'latest' && !entries.some((one) => isE2dEntry(one) || one.id === point);
+    if (lacksPoint && (await snapshots.catalogue.store.single({ signal })) !== null) {
+      const message = 'A snapshot file has only one point. Remove --restore-point.';
+      throw new E2dError(message, { code: 'E2D_RESTORE_SOURCE' });
     }
     const seeker = { lineages: [], etcdVersion: await this.#deps.etcdVersion(signal) };
-    return { backup, query: { request: requestFor(this.#config.point, backup), seeker } };
+    return { backup, query: { request: requestFor(point, backup), seeker } };
   }
 
   async #use<T>(

@@ -20,10 +20,14 @@ export function restoreEffects(resources: RestoreResources) {
       request.order?.kind === 'rebuild'
         ? chooseRebuildSource(host, request, signal)
         : host.chooseSnapshot({ ...request, nodes: nodesHere(resources) }, signal),
-    fetchAhead: async ({ lineages, isCopy }, signal) => ({
-      fit: isCopy
-        ? (await host.chooseSnapshot({ order: null, lineages, foundFit: null, isCopy }, signal))
-            .choice.id
+    fetchAhead: async ({ lineages, isFromSource }, signal) => ({
+      fit: isFromSource
+        ? (
+            await host.chooseSnapshot(
+              { order: null, lineages, foundFit: null, isFromSource },
+              signal,
+            )
+          ).choice.id
         : await host.fetchAhead(lineages, signal, nodesHere(resources)),
     }),
     stageSnapshot: async ({ plan }, signal) => {

@@ -15,7 +15,7 @@ export interface ChosenSnapshot {
 
 export type SnapshotChoiceRequest = Pick<
   NodeEffects['chooseSnapshot']['input'],
-  'order' | 'lineages' | 'foundFit' | 'isCopy'
+  'order' | 'lineages' | 'foundFit' | 'isFromSource'
 > & { readonly nodes?: RestoringNodes };
 
 /** The steps of a restore, on a real or a simulated machine. */

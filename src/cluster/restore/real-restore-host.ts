@@ -74,7 +74,7 @@ export function realRestoreHost(deps: RestoreHostDeps) {
 
 async function choose(
   deps: RestoreHostDeps,
-  { order: restoreRequest, lineages, foundFit, isCopy, nodes }: SnapshotChoiceRequest,
+  { order: restoreRequest, lineages, foundFit, isFromSource, nodes }: SnapshotChoiceRequest,
   signal: AbortSignal,
 ): Promise<ChosenSnapshot> {
   const { config, clock, log, endpoints, chosen: etcd, disk, staging, receipts } = deps;
@@ -88,7 +88,7 @@ async function choose(
     return chooseOwnData({ ...local, memberId, binaries, revisionsSeen });
   }
   const { chooseForRequest } = await import('./version-copy.ts');
-  const choice = isCopy
+  const choice = isFromSource
     ? await requireSource(deps).choose(local)
     : await chooseForRequest(restoreRequest, {
         ...local,

@@ -21,24 +21,24 @@ export async function enableInitialAuth(
   signal: AbortSignal,
 ): Promise<void> {
   const { login, urls, stateDir } = config;
-  const isCopy = idInSource(restored?.id ?? '') !== null;
-  if (login === undefined || (restored !== null && !isCopy)) return;
+  const isFromSource = idInSource(restored?.id ?? '') !== null;
+  if (login === undefined || (restored !== null && !isFromSource)) return;
   const plan = (await readIdentity(stateDir))?.plan?.plan;
   if (plan === undefined) return;
   const bounds = { signal, timeoutMs: 10_000 };
   const record = await readClusterRecord(own, bounds);
   // A copy starts with the record of its source.
-  if (isCopy ? record?.lineage === plan.id : record !== null) return;
+  if (isFromSource ? record?.lineage === plan.id : record !== null) return;
   const { clusterId } = await own.status(bounds);
   const options = await etcdCredentials(config);
   const admin = openUserAdmin(urls.clientAdvertise, { ...options, clusterId });
   try {
-    if (isCopy && (await admin.isEnabled(bounds))) return;
+    if (isFromSource && (await admin.isEnabled(bounds))) return;
     const passwordUser = { user: login.user, password: await readPassword(login.passwordFile) };
     const onStep = () => undefined;
     await ensureUsers({ admin, e2dUsers: [login.user], passwordUser, bounds, onStep });
     // The source may have had this user with another password, which would lock e2d out.
-    if (isCopy) await admin.changePassword(login.user, passwordUser.password, bounds);
+    if (isFromSource) await admin.changePassword(login.user, passwordUser.password, bounds);
     await admin.enable(bounds);
   } finally {
     admin.close();

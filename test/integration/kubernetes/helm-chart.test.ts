@@ -118,6 +118,11 @@ describe.skipIf(!hasHelm)('the Helm chart', () => {
     expect(() => renderChart({ restoreFrom: { point: 7 } })).toThrow('Set restoreFrom.url');
     const same = { url: 's3://production/e2d' };
     expect(() => renderChart({ restoreFrom: same, backup: same })).toThrow('its own backup.url');
+    const withSlash = { restoreFrom: { url: `${same.url}/` }, backup: same };
+    expect(() => renderChart(withSlash)).toThrow('its own backup.url');
+    const at = (point: string) => () => renderChart({ restoreFrom: { ...same, point } });
+    expect(at('10m')).toThrow('restoreFrom.point must be');
+    expect(at('2026-11-21T10:00:00+01:00')).not.toThrow();
   });
 
   test('gives e2d a valid configuration with every feature, and the same one each time', async () => {

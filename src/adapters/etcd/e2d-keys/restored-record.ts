@@ -29,9 +29,9 @@ export async function writeRestoredRecord(
   const stored = oldPair && parseClusterRecord(oldPair);
   if (stored?.lineage === record.lineage) return stored;
   // S33: a copy keeps only the etcd flags of its source. It continues none of its lineages.
-  const isCopy = idInSource(restored.id) !== null;
-  const oldRecord = isCopy ? null : stored;
-  const requests = isCopy ? [] : requestsAfterRestore(oldRequests?.value);
+  const isFromSource = idInSource(restored.id) !== null;
+  const oldRecord = isFromSource ? null : stored;
+  const requests = isFromSource ? [] : requestsAfterRestore(oldRequests?.value);
   const { id: snapshotId, sha256, revision, replaces, isOrdered, isByHand, leftBehind } = restored;
   const lineage = oldRecord?.lineage ?? replaces ?? null;
   const isDiscarded = isOrdered === true && replaces !== undefined;

@@ -2,12 +2,12 @@ import type { NodeContext } from '../../../../machines/context.ts';
 import { peersWithOtherStore } from '../../../../machines/lifecycle/lifecycle-facts.ts';
 
 /** Warns that a copy without a backup store of its own would return to its source's data. */
-export function restoreFromWarning({ settings }: NodeContext): string | null {
+export function restoreFromWarning({ settings, data }: NodeContext): string | null {
   const { restoreFrom, snapshots } = settings;
-  return restoreFrom === undefined || snapshots !== null
+  return restoreFrom === undefined || snapshots !== null || data.kind !== 'readable'
     ? null
-    : `this cluster has no backup store, so losing all disks would restore ${restoreFrom.url} ` +
-        'again, without the writes since. Set --snapshot-backup-url';
+    : `this cluster has no backup store, so losing all disks would restore ${restoreFrom.url}. ` +
+        'All writes made in this cluster would be lost. Set --snapshot-backup-url';
 }
 
 /**

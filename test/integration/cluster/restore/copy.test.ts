@@ -20,7 +20,9 @@ import { childEnvironment, runE2d, type TestNode } from '../../../support/test-n
 import { expectSameKeys, newLineage, waitForMarkers } from '../../../support/total-loss.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 
-describe.skipIf(findCommand('rclone') === undefined)('--restore-from', () => {
+const lacksRclone = findCommand('rclone') === undefined;
+
+describe('--restore-from', () => {
   const primary = fileTestStore();
   const scratch = fileTestStore();
   const [keyFile, snapshotFile] = ['source.key', 'saved.db'].map((name) =>
@@ -77,59 +79,65 @@ describe.skipIf(findCommand('rclone') === undefined)('--restore-from', () => {
     await Promise.all(nodes.map((node) => node.loseDisk()));
   }
 
-  test('three nodes agree on a point in an rclone replica, and then use their own backups', async () => {
-    const directory = join(scratch.directory, 'replica');
-    const replica = testStoreAt(directory, directory, []);
-    const own = fileTestStore();
-    onTestFinished(own.remove);
-    const copy = clusterOf(3, [...own.shelf.flags, '--snapshot-decryption-key-file', keyFile]);
-    const source = [
-      '--restore-from',
-      `file://${directory}`,
-      '--restore-point',
-      `${middle.revision}`,
-    ];
-    const forgetful = copy.node(2);
-    for (const node of copy.nodes) node.start(...(node === forgetful ? [] : source));
-    for (const node of copy.nodes) await waitsBecause(node, /differ in what to start from/);
-    await forgetful.stop();
-    forgetful.start(...source);
-    await waitsBecause(forgetful, /does not exist on this node/);
-    mkdirSync(directory);
-    await waitsBecause(forgetful, /has no complete snapshot/);
+  test.skipIf(lacksRclone)(
+    'three nodes agree on a point in an rclone replica, and then use their own backups',
+    async () => {
+      const directory = join(scratch.directory, 'replica');
+      const replica = testStoreAt(directory, directory, []);
+      const own = fileTestStore();
+      onTestFinished(own.remove);
+      const copy = clusterOf(3, [...own.shelf.flags, '--snapshot-decryption-key-file', keyFile]);
+      const source = [
+        '--restore-from',
+        `file://${directory}`,
+        '--restore-point',
+        `${middle.revision}`,
+      ];
+      const forgetful = copy.node(2);
+      for (const node of copy.nodes) node.start(...(node === forgetful ? [] : source));
+      for (const node of copy.nodes) await waitsBecause(node, /differ in --restore-from/);
+      await forgetful.stop();
+      forgetful.start(...source);
+      await waitsBecause(forgetful, /does not exist on this node/);
+      mkdirSync(directory);
+      await waitsBecause(forgetful, /has no complete snapshot/);
 
-    const line = printed('docs/backup/replica.md: Keep a second copy of the backups')
-      .replace('primary:BUCKET/e2d', primary.directory)
-      .replace('replica:BUCKET/e2d', directory);
-    execFileSync('bash', ['-ec', line], { env: childEnvironment(), stdio: 'pipe' });
-    expect(readdirSync(primary.directory)).toContain('e2d.shutdown');
-    expect(readdirSync(directory)).not.toContain('e2d.shutdown');
-    const copied = await replica.fingerprints();
-    const listed = await runE2d('snapshot', 'list', '--ranges', ...replica.access);
-    expect(listed).toMatchObject({ code: 0 });
+      const line = printed('docs/backup/replica.md: Keep a second copy of the backups')
+        .replace('primary:BUCKET/e2d', primary.directory)
+        .replace('replica:REPLICA-BUCKET/e2d', directory);
+      execFileSync('bash', ['-ec', line], { env: childEnvironment(), stdio: 'pipe' });
+      expect(readdirSync(primary.directory)).toContain('e2d.shutdown');
+      expect(readdirSync(directory)).not.toContain('e2d.shutdown');
+      const copied = await replica.fingerprints();
+      const listed = await runE2d('snapshot', 'list', '--ranges', ...replica.access);
+      expect(listed).toMatchObject({ code: 0 });
 
-    await copy.isHealthy();
-    const copyLineage = await newLineage(copy, lineage);
-    await expectSameKeys(copy, middle);
-    expect((await copy.node(0).gateway.status()).revision).toBeGreaterThan(1_000_000_000);
-    const ownKeys = await e2dKeys(copy.node(0).endpoint);
-    expect(ownKeys['/_e2d/snapshot']).toMatchObject({ revision: middle.revision, from: null });
-    expect(JSON.stringify(ownKeys)).not.toContain(lineage);
-    await forgetful.hasLogged(new RegExp(`from file:\\S+ at revision ${middle.revision} `), 5_000);
-    expect(forgetful.log).not.toContain('cluster.lost');
+      await copy.isHealthy();
+      const copyLineage = await newLineage(copy, lineage);
+      await expectSameKeys(copy, middle);
+      expect((await copy.node(0).gateway.status()).revision).toBeGreaterThan(1_000_000_000);
+      const ownKeys = await e2dKeys(copy.node(0).endpoint);
+      expect(ownKeys['/_e2d/snapshot']).toMatchObject({ revision: middle.revision, from: null });
+      expect(JSON.stringify(ownKeys)).not.toContain(lineage);
+      await forgetful.hasLogged(
+        new RegExp(`from file:\\S+ at revision ${middle.revision} `),
+        5_000,
+      );
+      expect(forgetful.log).not.toContain('cluster.lost');
 
-    const revision = await putKey(copy.node(0).gateway, '/who', 'copy');
-    const pairs = await clientPairs(copy.node(0).endpoint);
-    const snapshot = await own.shelf.hasSnapshot(revision, { cluster: copy });
-    expect(JSON.stringify(snapshot)).not.toContain(lineage);
-    await waitForMarkers(copy, snapshot);
-    await loseDisks(copy);
-    for (const node of copy.nodes) node.start(...source);
-    await copy.isHealthy();
-    await newLineage(copy, copyLineage);
-    await expectSameKeys(copy, { pairs });
-    expect(await replica.fingerprints()).toEqual(copied);
-  });
+      const revision = await putKey(copy.node(0).gateway, '/who', 'copy');
+      const pairs = await clientPairs(copy.node(0).endpoint);
+      const snapshot = await own.shelf.hasSnapshot(revision, { cluster: copy });
+      expect(JSON.stringify(snapshot)).not.toContain(lineage);
+      await waitForMarkers(copy, snapshot);
+      await loseDisks(copy);
+      for (const node of copy.nodes) node.start(...source);
+      await copy.isHealthy();
+      await newLineage(copy, copyLineage);
+      await expectSameKeys(copy, { pairs });
+      expect(await replica.fingerprints()).toEqual(copied);
+    },
+  );
 
   test('a node waits for all of a snapshot file, and restores it again after a loss', async () => {
     const path = join(scratch.directory, 'snapshot.db');

@@ -1,4 +1,7 @@
-import { expect, test } from 'vitest';
+import { mkdir, mkdtemp, rm, symlink } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { redactedConfig } from '../../../../src/base/config/redact.ts';
 import { load, refusal } from './machine.ts';
 
@@ -74,4 +77,25 @@ test('a point needs a source, and a time must exist', async () => {
   expect(await refusal({ flags: { 'restore-point': '7' } })).toContain('needs --restore-from');
   const flags = { 'restore-from': 'a.db', 'restore-point': '2026-13-01T10:00:00Z' };
   expect(await refusal({ flags })).toContain('is not a valid time');
+});
+
+test('S33: a symbolic link does not hide that the source is the own backup store', async () => {
+  const root = await mkdtemp(join(tmpdir(), 'e2d-source-'));
+  onTestFinished(() => rm(root, { recursive: true }));
+  await mkdir(join(root, 'prod'));
+  await symlink('prod', join(root, 'link'));
+  const flagsFor = (source: string, url: string) => ({
+    flags: {
+      'restore-from': `file://${root}/${source}`,
+      'snapshot-backup-url': `file://${root}/${url}`,
+    },
+  });
+  expect(await refusal(flagsFor('link', 'prod'))).toContain('own backup store');
+  expect(await refusal(flagsFor('prod', 'link'))).toContain('own backup store');
+  expect((await load(flagsFor('link', 'staging'))).restoreFrom).toBeDefined();
+});
+
+test('a time without a zone is told what it lacks', async () => {
+  const flags = { 'restore-from': 'a.db', 'restore-point': '2026-11-21T10:00:00' };
+  expect(await refusal({ flags })).toContain('with Z or an offset');
 });

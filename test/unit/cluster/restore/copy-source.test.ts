@@ -132,3 +132,15 @@ test('S33: nothing can be written to the source', async () => {
   await expect(removal).rejects.toThrow('nothing is written');
   expect(replica.keys).toEqual(original.objects.keys);
 });
+
+test('a source without snapshots gets no advice about a point', async () => {
+  expect((await sourceOn(new MemoryStore()).read(signal)).problem).not.toContain('--restore-point');
+});
+
+test('a snapshot file has only one point', async () => {
+  const flags = { 'restore-from': import.meta.filename, 'restore-point': '7' };
+  const { restoreFrom: file } = await load({ flags });
+  if (file === undefined) throw new Error('no source is configured');
+  const source = new CopySource(file, { etcdVersion: async () => '3.6.14' });
+  expect((await source.read(signal)).problem).toMatch(/only one point. Remove --restore-point$/);
+});

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { copyId } from '../../../../machines/backup/snapshot-id.ts';
+import type { NodeContext } from '../../../../machines/context.ts';
 import type { Peer } from '../../../../machines/facts.ts';
 import { decide } from '../../../../machines/lifecycle/decide.ts';
 import type { LifecycleFacts } from '../../../../machines/lifecycle/lifecycle-facts.ts';
@@ -8,6 +9,7 @@ import { decidedToCopy, sourceMarkOf } from '../../../../machines/lifecycle/rest
 import type { RestoreContext } from '../../../../machines/paths/restore-from-snapshot/context.ts';
 import { chooseNextStep } from '../../../../machines/paths/restore-from-snapshot/next-step.ts';
 import { seenByRestore } from '../../../../src/cluster/backup/listing/read-store.ts';
+import { restoreFromWarning } from '../../../../src/cluster/backup/reports/store-warning.ts';
 import {
   decodeAnnouncement,
   encodeAnnouncement,
@@ -64,7 +66,11 @@ test('S7: nodes with different sources create nothing', () => {
     { restoreFrom: otherPoint },
     { peers: [peer('b', { sourceMark }), peer('c')] },
   ]) {
-    expect(decideWith(changes)).toMatchObject({ kind: 'ask', rule: 'S7' });
+    expect(decideWith(changes)).toMatchObject({
+      kind: 'ask',
+      rule: 'S7',
+      reason: expect.stringContaining('differ in --restore-from or --restore-point'),
+    });
   }
 });
 
@@ -83,14 +89,14 @@ function planOf(id: string) {
 }
 
 test('S33: a node follows a plan only from the place that it would restore itself', () => {
-  const stepFor = (id: string, isCopy: boolean) => {
+  const stepFor = (id: string, isFromSource: boolean) => {
     const plan = planOf(id);
     const vote: Peer['plan'] = { id: plan.id, stage: 'acknowledged', proposal: proposalOf(plan) };
     return planStep({
       identity: identity('b'),
       peers: [peer('a', { plan: vote }), peer('c')],
       nonce: 'other',
-      restore: { choice: null, hasFetched: true, order: null, isCopy },
+      restore: { choice: null, hasFetched: true, order: null, isFromSource },
       isCalledOff: false,
     }).kind;
   };
@@ -110,4 +116,31 @@ test('a point that was chosen from the source is not proposed once there are own
 
 test('a copy does not expect the snapshot of its source in its own backup store', () => {
   expect(seenByRestore(planOf(copyId('s1')))).toBeNull();
+});
+
+test('the advice on a source also fits a missing key', () => {
+  const decision = decideWith({ restoreSource: { problem: 'Its key is missing' } });
+  expect(JSON.stringify(decision)).toContain('lacks access or a key');
+});
+
+test('a coordinator that waits for a node says where to find out why', () => {
+  const plan = planOf(copyId('s1'));
+  const step = planStep({
+    identity: identity('a', { plan: { plan, stage: 'acknowledged' } }),
+    peers,
+    nonce: 'nonce',
+    restore: { choice: null, hasFetched: true, order: null, isFromSource: true },
+    isCalledOff: false,
+  });
+  expect(step).toMatchObject({ reason: expect.stringContaining('run "e2d status" there') });
+});
+
+test('a copy warns about losing all disks only once it has data', () => {
+  const warningWith = (kind: string) =>
+    restoreFromWarning({
+      settings: { restoreFrom, snapshots: null },
+      data: { kind },
+    } as NodeContext);
+  expect(warningWith('none')).toBeNull();
+  expect(warningWith('readable')).toContain('All writes made in this cluster would be lost');
 });

@@ -14,7 +14,12 @@
 {{- if and (or $source.point $source.encryptionKeySecret $source.awsProfilesSecret) (not $source.url) -}}
 {{- fail "restoreFrom has no url, so the cluster would start empty. Set restoreFrom.url." -}}
 {{- end -}}
-{{- if and $source.url (eq $source.url .Values.backup.url) -}}
+{{- $points := `^(latest|\d{1,15}|\d{4}-\d\d-\d\dT[\d:.]+(Z(-\S+)?|[+-]\d\d:\d\d))$` -}}
+{{- if and $source.point (not (regexMatch $points (include "e2d.text" $source.point))) -}}
+{{- fail "restoreFrom.point must be latest, a revision, a snapshot ID, or a time with Z or an offset, such as 2026-11-21T10:00:00Z." -}}
+{{- end -}}
+{{- $ignored := "^file://|/+$" -}}
+{{- if and $source.url .Values.backup.url (eq (regexReplaceAll $ignored $source.url "") (regexReplaceAll $ignored .Values.backup.url "")) -}}
 {{- fail "restoreFrom.url is this release's own backup store. Give a copy its own backup.url." -}}
 {{- end -}}
 {{- $hasIdleCredentials := and .Values.backup.credentialsSecret (not $source.url) -}}

@@ -1,0 +1,31 @@
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { BackupFixture } from '../../../support/built-backup.ts';
+import { callE2d } from '../../../support/call-e2d.ts';
+
+/** Lists a replica of revisions 10 to 30 that lacks the objects whose keys contain `missing`. */
+async function rangesWithout(missing: string): Promise<string> {
+  const store = new BackupFixture();
+  await store.log(store.snapshot(10), 30);
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-ranges-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  for (const key of store.objects.keys.filter((one) => !one.includes(missing))) {
+    await mkdir(dirname(join(directory, key)), { recursive: true });
+    await writeFile(join(directory, key), store.objects.bytes(key) ?? '');
+  }
+  const url = `file://${directory}`;
+  return (await callE2d('snapshot', 'list', '--ranges', '--snapshot-backup-url', url)).out;
+}
+
+test('a gap after the last range is reported', async () => {
+  expect(await rangesWithout('nothing')).not.toContain('Gap');
+  expect(await rangesWithout('/000000000021-')).toContain('revisions 21 to 30 cannot be restored');
+});
+
+test('a missing database is not taken for a missing key', async () => {
+  const out = await rangesWithout('etcd.backup.gz');
+  expect(out).toContain('No range can be restored');
+  expect(out).not.toContain('key');
+});
