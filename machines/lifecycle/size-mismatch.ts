@@ -26,21 +26,27 @@ export function askForOtherSize(facts: LifecycleFacts, answer: ReachableAnswer):
   if (isKnown || size === undefined || fitsSize(size, identity.requiredSize)) return null;
   const { requiredSize: ownSize } = identity;
   const { requiredSize: theirs } = size;
+  const resize = (when: string) =>
+    runCommand(['cluster', 'set', '--size', String(ownSize)], {
+      when,
+      on: members.map(memberName),
+    });
+  const otherCluster = takeAction(
+    'change-flags',
+    'If this node belongs to another cluster, correct --bootstrap-addrs.',
+  );
   return {
     kind: 'ask',
     rule: 'S22',
     reason: `this node was started with -n ${ownSize}, but the running cluster has size ${theirs}`,
-    ...advise(
-      restartWith(['-n', String(theirs)]),
-      runCommand(['cluster', 'set', '--size', String(ownSize)], {
-        when: 'To resize that cluster instead',
-        on: members.map(memberName),
-      }),
-      takeAction(
-        'change-flags',
-        'If this node belongs to another cluster, correct --bootstrap-addrs.',
-      ),
-    ),
+    // With -n 1, this node would create another cluster instead of joining.
+    ...(theirs === 1
+      ? advise(resize('To let this node join'), otherCluster)
+      : advise(
+          restartWith(['-n', String(theirs)]),
+          resize('To resize that cluster instead'),
+          otherCluster,
+        )),
     facts: cite(facts, { clusterSize: theirs }),
   };
 }

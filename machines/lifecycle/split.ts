@@ -154,8 +154,9 @@ export function describeSplit({ own, other, yields }: Split): Advice & { readonl
 function keep(kept: Side, { names: on, size }: Side): Remedy {
   // With its own flags, a single node would only create another cluster.
   const flags = size === 1 ? ` with -n ${Math.max(kept.size, 3)} and --bootstrap-addrs` : '';
+  const grow = kept.size === 1 ? ` Then run "e2d cluster set --size 3" on ${kept.names[0]}.` : '';
   const text =
     `To keep cluster ${kept.clusterId}, stop e2d on ${joinWithAnd(on)}. Then run "e2d reset" ` +
-    `there, and start e2d again${flags}.`;
+    `there, and start e2d again${flags}.${grow}`;
   return { kind: 'command', args: ['reset'], offline: true, text, on };
 }

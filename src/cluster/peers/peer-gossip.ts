@@ -97,6 +97,10 @@ export class PeerGossip implements NodeGossip {
   #listensOnly: boolean;
   #startDiscovery: (() => void) | null = null;
   #hasPolled = false;
+  /** This node's cluster while it leaves the clients to the other side of a split, or else null. */
+  #yieldingClusterId: string | null = null;
+  /** The latest state of each node, by its name in gossip. */
+  #lastSeen: ReadonlyMap<string, Peer> = new Map();
 
   private constructor(
     name: string,
@@ -128,13 +132,13 @@ export class PeerGossip implements NodeGossip {
 
   /** Returns the current peers, except those whose announcement cannot be decoded. */
   peers(): readonly Peer[] {
-    return peersIn(this.#gossip.view());
+    return this.#peersIn(this.#gossip.view());
   }
 
   /** Emits the other nodes, now and whenever anything about one of them changes. */
   peers$(): Observable<readonly Peer[]> {
     return this.#gossip.events$.pipe(
-      map(({ view }) => peersIn(view)),
+      map(({ view }) => this.#peersIn(view)),
       startWith(this.peers()),
       distinctUntilChanged(
         (before, after) => before.map(jsonOf).join() === after.map(jsonOf).join(),
@@ -178,6 +182,24 @@ export class PeerGossip implements NodeGossip {
     return this.peers().length > 0 || (isDiscovered && this.#gossip.hasTriedAllSeeds());
   }
 
+  /**
+   * S33: a restarted e2d is in gossip a moment before it announces anything. The other side of a
+   * split keeps its last announcement meanwhile, or this side would take the clients over.
+   */
+  #peersIn(view: GossipView): readonly Peer[] {
+    const ownId = this.#yieldingClusterId;
+    const restarting = ({ name, meta }: Member): readonly Peer[] => {
+      const last = meta.length === 0 && ownId !== null ? this.#lastSeen.get(name) : undefined;
+      return last && last.clusterId !== ownId ? [{ ...last, liveness: 'suspect' }] : [];
+    };
+    this.#lastSeen = new Map(
+      [...view.members.values()].flatMap((member) =>
+        [...peerOf(member), ...restarting(member)].map((peer) => [member.name, peer] as const),
+      ),
+    );
+    return [...this.#lastSeen.values()].sort((a, b) => (a.nodeId < b.nodeId ? -1 : 1));
+  }
+
   #seekAll(): void {
     this.#gossip.seek([
       ...this.#savedAddresses,
@@ -212,6 +234,7 @@ export class PeerGossip implements NodeGossip {
    */
   announce(announcement: Announcement): void {
     if (this.#hasLeft) return;
+    this.#yieldingClusterId = announcement.yields ? announcement.clusterId : null;
     const metadata = encodeAnnouncement(announcement);
     if (metadata !== null) {
       this.#tooLongWarning = null;
@@ -275,10 +298,6 @@ export class PeerGossip implements NodeGossip {
     this.#discovery?.stop();
     await this.#gossip.stop();
   }
-}
-
-function peersIn(view: GossipView): readonly Peer[] {
-  return [...view.members.values()].flatMap(peerOf).sort((a, b) => (a.nodeId < b.nodeId ? -1 : 1));
 }
 
 /** Caches decoded announcements by their buffer, which is the same until the metadata changes. */

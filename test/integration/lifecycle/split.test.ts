@@ -73,7 +73,7 @@ describe('S33: two clusters with one gossip label', () => {
 
   afterAll(() => cluster.destroy());
 
-  test('old volumes do not revive their cluster next to the one that serves', async () => {
+  test('old volumes do not revive their cluster next to the one that serves, even while it restarts', async () => {
     await first.gateway.put('/who', 'old');
     await Promise.all(cluster.nodes.map((node) => node.stop()));
     await growFromEmptyVolume();
@@ -83,6 +83,13 @@ describe('S33: two clusters with one gossip label', () => {
     expect(others.flatMap(({ etcdPids }) => etcdPids)).toEqual([]);
     expect(await readiness()).toEqual([ready, [], []]);
     expect(await second.movedAside()).toEqual([]);
+
+    await first.stop();
+    start(first, '-n', '1');
+    await first.isSettled();
+    await awaitRemedies(first, 'running', /n2 and n3/);
+    expect(others.flatMap(({ etcdPids }) => etcdPids)).toEqual([]);
+    expect(await readiness()).toEqual([ready, [], []]);
 
     await follow(keepOld);
     expect(await first.gateway.list('/who')).toMatchObject([{ value: 'old' }]);
