@@ -34,12 +34,19 @@ export function parseAliveRecordKey(key: string): AliveRecord | null {
 export function withAliveRecords(
   entries: readonly SnapshotEntry[],
   records: readonly AliveRecord[],
+  isShutDown: (lineage: string) => boolean,
 ): readonly SnapshotEntry[] {
+  const sharing = new Set(records.flatMap(({ lineage, other }) => [lineage, other]));
+  const stopped = [...sharing].filter(isShutDown);
   return entries.map((entry) => {
-    if (!isE2dEntry(entry)) return entry;
+    if (!isE2dEntry(entry) || !sharing.has(entry.record.lineage)) return entry;
     const about = records.filter(({ other }) => other === entry.record.lineage);
     const seenBy = [...new Set(about.map(({ lineage }) => lineage))];
-    return seenBy.length === 0 ? entry : { ...entry, seenBy };
+    return {
+      ...entry,
+      ...(seenBy.length > 0 && { seenBy }),
+      ...(stopped.includes(entry.record.lineage) && { isShutDown: true as const }),
+    };
   });
 }
 

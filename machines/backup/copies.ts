@@ -4,18 +4,22 @@ import {
   isOwnedBy,
   labelOf,
   mayBeOwnedBy,
+  mayHaveEnded,
   type RestoringNodes,
 } from './owners.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
-import { isE2dEntry, snapshotsByLineage } from './snapshot-order.ts';
+import { type E2dEntry, isE2dEntry, snapshotsByLineage } from './snapshot-order.ts';
 
 // S33: tells the clusters apart that share a backup store, such as an original and its copy.
 
 /** Returns the lineages from which a lineage was copied while they kept running. */
 export function originalsOf(entries: readonly SnapshotEntry[], name: string): readonly string[] {
   const [newest] = snapshotsByLineage(entries).get(name) ?? [];
-  const { lineage, replaces } = newest?.record.parent ?? {};
-  return (newest?.seenBy ?? []).filter((one) => one === lineage || one === replaces);
+  if (newest?.seenBy === undefined) return [];
+  const { lineage, replaces, snapshotId } = newest.record.parent ?? {};
+  // A cluster that e2d does not manage records no lineage in its data.
+  const origin = entries.filter(isE2dEntry).find(({ id }) => id === snapshotId)?.record.lineage;
+  return newest.seenBy.filter((one) => [lineage ?? origin, replaces].includes(one));
 }
 
 /**
@@ -46,6 +50,18 @@ export function lineagesAlongside(
       onlyOwn.some((a) => seenBy(a).some((b) => onlyTheirs.includes(b) && seenBy(b).includes(a)))
     );
   });
+}
+
+/** Returns the newest snapshot of each cluster that is known to have run alongside a lineage. */
+export function otherClustersOf(
+  entries: readonly SnapshotEntry[],
+  name: string,
+): readonly E2dEntry[] {
+  const alongside = lineagesAlongside(entries, name);
+  if (alongside.length === 0) return [];
+  const byLineage = snapshotsByLineage(entries);
+  const last = lastLineages(entries).filter((one) => alongside.includes(one));
+  return last.flatMap((one) => byLineage.get(one)?.[0] ?? []);
 }
 
 /**
@@ -96,6 +112,7 @@ export function lineageOfNodes(
   if (last.length === 1) return ancestorWithLabel(entries, nodes);
   const [match, ...more] = last.filter((name) => mayBeOwnedBy(snapshotsOf(name), nodes));
   if (match === undefined || more.length > 0 || !isOwnedBy(snapshotsOf(match), nodes)) return null;
+  if (mayHaveEnded(snapshotsOf(match), nodes)) return null;
   const alongside = lineagesAlongside(entries, match);
   return last.every((name) => name === match || alongside.includes(name)) ? match : null;
 }

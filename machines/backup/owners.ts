@@ -6,6 +6,7 @@ export interface RestoringNodes {
   /** Null if they have none. */
   readonly gossipLabel: string | null;
   readonly peerUrls: readonly string[];
+  readonly names: readonly string[];
 }
 
 /** The snapshots of one lineage, newest first. They record the cluster that owns it. */
@@ -25,6 +26,16 @@ export function isOwnedBy(
   const isMember = (url: string) => members.some((member) => isListedAt(member, url));
   const hasLabel = gossipLabel !== null && labelOf(snapshots) === gossipLabel;
   return hasLabel || (peerUrls.length > 0 && peerUrls.every(isMember));
+}
+
+/**
+ * S33: a cluster that shared the backup store and was shut down may have been retired, and its
+ * addresses given to another. So it matches by address only under its members' names.
+ */
+export function mayHaveEnded([newest]: Snapshots, { gossipLabel, names }: RestoringNodes): boolean {
+  if (!newest?.isShutDown || (gossipLabel !== null && labelOf([newest]) === gossipLabel))
+    return false;
+  return !names.every((name) => newest.record.members.some((member) => member.name === name));
 }
 
 /** S1: earlier releases did not record the label, so their lineages may have any. */

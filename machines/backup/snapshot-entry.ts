@@ -20,6 +20,8 @@ export type SnapshotEntry = {
       readonly changesUpTo?: number;
       /** The lineages whose clusters recorded that they are alive after they saw this one (S33). */
       readonly seenBy?: readonly string[];
+      /** Its lineage has an unclaimed shutdown record. Set only in a shared backup store. */
+      readonly isShutDown?: true;
     }
   /** Written by etcd-manager. Its lineage, revision and hash are not known in advance. */
   | { readonly kind: 'etcd-manager'; readonly etcdVersion: string }

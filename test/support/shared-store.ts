@@ -15,7 +15,7 @@ export function takenOn(hosts: readonly string[], gossipLabel: string | null = n
 }
 
 export function nodesAt(hosts: readonly string[], gossipLabel: string | null = null) {
-  return { gossipLabel, peerUrls: hosts.map(peerUrl) };
+  return { gossipLabel, peerUrls: hosts.map(peerUrl), names: hosts };
 }
 
 export function parentAt({ lineage, id, revision }: SnapshotRecord) {

@@ -71,6 +71,11 @@ export function renderApproval(preview: PreviewInput): string {
     ...dataAtRiskLines(preview),
     ...(range === null ? [] : [`Will be discarded: at least ${formatRevisionRange(range)}.`]),
     ...givenUpLines(preview.givenUp),
+    ...(preview.otherClusters ?? []).map(
+      (other) =>
+        `Not restored: lineage ${other.record.lineage} of ${describeOwner(other)}, which shares ` +
+        `this backup store. To restore that cluster instead, pass ${other.id}@latest.`,
+    ),
     '',
   ]
     .map(sanitize)

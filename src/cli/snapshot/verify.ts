@@ -1,7 +1,9 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { otherClustersOf } from '../../../machines/backup/copies.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import { snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import { systemClock } from '../../base/clock/clock.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import type { BackupReader } from '../../cluster/backup/listing/backup-reader.ts';
@@ -15,7 +17,7 @@ import { restoreTestEntry } from '../../cluster/restore/restore-test-entry.ts';
 import type { Invocation } from '../command.ts';
 import { byteProgress } from '../output/byte-progress.ts';
 import { commandFlag, isOn, usageError } from '../own-flags.ts';
-import { readBackup } from './backup-history.ts';
+import { localLineage, readBackup } from './backup-history.ts';
 import { locateEtcdFor } from './locate-etcd.ts';
 import { inStore, type StoreSession } from './session.ts';
 
@@ -40,7 +42,7 @@ export async function run(invocation: Invocation): Promise<number> {
   return inStore(invocation, async (session) => {
     const backup = await readBackup(session, invocation);
     const { entries, problems } = backup.listing;
-    const selected = all ? entries : await selectSnapshots(backup, invocation);
+    const selected = all ? entries : await selectSnapshots(backup, invocation, session);
     const work: Work = (check) => checkEach(selected, check, invocation);
     const verdicts = await (isOn('restore', invocation)
       ? withRestoreTests(invocation, session, work)
@@ -59,17 +61,27 @@ export async function run(invocation: Invocation): Promise<number> {
 async function selectSnapshots(
   backup: BackupReader,
   invocation: Invocation,
+  session: StoreSession,
 ): Promise<readonly SnapshotEntry[]> {
   const { entries } = backup.listing;
   const { argument = 'latest' } = invocation;
-  const [newest] = entries;
-  if (newest === undefined || argument !== 'latest') return [findEntry(entries, argument)];
+  const newest = argument === 'latest' ? await newestOwnSnapshot(entries, session) : undefined;
+  if (newest === undefined) return [findEntry(entries, argument)];
   if (newest.kind !== 'e2d' || !isOn('restore', invocation)) return [newest];
   const plan = await backup.plan(
     { kind: 'latest', from: newest.id },
     restoreTargetFor(null, backup),
   );
   return plan.kind === 'plan' && plan.entry.id !== newest.id ? [newest, plan.entry] : [newest];
+}
+
+/** S33: in a shared backup store, the newest snapshot may be a copy's. */
+async function newestOwnSnapshot(entries: readonly SnapshotEntry[], session: StoreSession) {
+  const [newest] = entries;
+  if (newest?.kind !== 'e2d' || otherClustersOf(entries, newest.record.lineage).length === 0)
+    return newest;
+  const own = findEntry(entries, 'latest', await localLineage(session));
+  return own.kind === 'e2d' ? snapshotsByLineage(entries).get(own.record.lineage)?.[0] : own;
 }
 
 const verdictLabels: ReadonlyMap<boolean | null, string> = new Map([

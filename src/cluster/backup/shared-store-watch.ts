@@ -5,8 +5,7 @@ import {
   dueAliveRecords,
   lastAliveNumber,
 } from '../../../machines/backup/alive-records.ts';
-import { lineagesAlongside, originalsOf } from '../../../machines/backup/copies.ts';
-import { lastLineages } from '../../../machines/backup/lineages.ts';
+import { originalsOf, otherClustersOf } from '../../../machines/backup/copies.ts';
 import { describeOwner } from '../../../machines/backup/owners.ts';
 import { type E2dEntry, snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import type { Bounds, ObjectStore } from '../../adapters/object-stores/object-store.ts';
@@ -73,10 +72,10 @@ export class SharedStoreWatch {
       return { mark, atMs: this.#activity !== null || isWaiting ? nowMs : -Infinity };
     };
     this.#activity = new Map(newestOfEach.map((one) => [one.record.lineage, activityOf(one)]));
-    const alongside = lineagesAlongside(entries, own);
-    const last = alongside.length === 0 ? [] : lastLineages(entries);
+    const known = otherClustersOf(entries, own).map(({ record }) => record.lineage);
+    // A cluster that this one has replaced is not a last lineage, but it may still be running.
     const isOther = (lineage: string) =>
-      hasAsked(lineage) || (alongside.includes(lineage) && last.includes(lineage));
+      known.includes(lineage) || (known.length === 0 && hasAsked(lineage));
     this.#others = newestOfEach
       .filter(({ record }) => isOther(record.lineage))
       .map((newest) => ({

@@ -1,8 +1,12 @@
-import { lineagesAlongside } from '../../../machines/backup/copies.ts';
+import { lineagesAlongside, otherClustersOf } from '../../../machines/backup/copies.ts';
 import { currentLineage } from '../../../machines/backup/lineages.ts';
 import type { RestoreRequest } from '../../../machines/backup/planner/types.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
-import { isBehind, type LogPosition } from '../../../machines/backup/snapshot-order.ts';
+import {
+  type E2dEntry,
+  isBehind,
+  type LogPosition,
+} from '../../../machines/backup/snapshot-order.ts';
 import { revisionReached } from '../../../machines/backup/stored-lineage.ts';
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
@@ -44,6 +48,8 @@ export interface RestoreComparison {
   readonly givenUp?: readonly RestorablePoint[];
   /** True if the snapshot's cluster is known to have run alongside this one (S33). */
   readonly isOfOtherCluster?: boolean;
+  /** The newest snapshot of each other cluster that shares the backup store. */
+  readonly otherClusters?: readonly E2dEntry[];
   /** True if the cluster was restored earlier from this snapshot or a later one of its lineage. */
   readonly isOfPast?: boolean;
   /** True if this snapshot is from the lineage that an operator's last restore replaced. */
@@ -98,6 +104,7 @@ export async function findRestoreTarget(
       entries,
       ownLineageIn(entries, query.seeker) ?? '',
     ).includes(lineageOf(entry) ?? ''),
+    otherClusters: otherClustersOf(entries, lineageOf(entry) ?? ''),
     isOfPast: isAncestorSnapshot(entry, entries, lineage),
     undoesRestore: wasReplaced(entry, entries, lineage),
     latest: latestLineage(report.cluster, entries).lineage,

@@ -55,7 +55,8 @@ export function nodesIn({ node, peers }: StatusReport): RestoringNodes | undefin
   if (node.peerUrl === undefined) return undefined;
   const alive = peers.filter(({ liveness }) => liveness === 'alive');
   const peerUrls = [node.peerUrl, ...alive.map(({ peerUrl }) => peerUrl)];
-  return { gossipLabel: node.gossipLabel ?? null, peerUrls };
+  const names = [node, ...alive].map(({ name }) => name);
+  return { gossipLabel: node.gossipLabel ?? null, peerUrls, names };
 }
 
 /** A bare ID restores the snapshot without later changes, which an operator may not expect. */

@@ -121,8 +121,13 @@ export function peersOf({ gossip, belonging }: NodeResources): readonly Peer[] {
 /** S33: describes this node and its live peers, to find their cluster in the backup store. */
 export function nodesHere(resources: NodeResources): RestoringNodes {
   const { gossipLabel, urls } = resources.config;
+  const ownName = resources.gossip?.name ?? resources.config.name ?? '';
   const alive = peersOf(resources).filter(({ liveness }) => liveness === 'alive');
-  return { gossipLabel, peerUrls: [urls.peerAdvertise, ...alive.map(({ peerUrl }) => peerUrl)] };
+  return {
+    gossipLabel,
+    peerUrls: [urls.peerAdvertise, ...alive.map(({ peerUrl }) => peerUrl)],
+    names: [ownName, ...alive.map(({ name }) => name)],
+  };
 }
 
 /** Adds work that a stop must wait for. It can outlast the state of the chart that started it. */

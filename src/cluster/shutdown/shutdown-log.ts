@@ -51,6 +51,15 @@ function archivedClaim({ sizeBytes }: StoredObject): Claim {
   return isMember ? { by: 'member' } : { by: 'new-machines', nodes: [] };
 }
 
+/** Tells from a listing whether a lineage's latest shutdown has a record, and no claim. */
+export function isShutDown(objects: readonly StoredObject[], lineage: string): boolean {
+  const prefix = `${shutdownDirectory}/${encodeURIComponent(lineage)}/`;
+  const keys = objects.map(({ key }) => key).filter((key) => key.startsWith(prefix));
+  const latest = keys.toSorted().at(-1) ?? '';
+  // Of the files of one shutdown, the record sorts last.
+  return latest.endsWith(recordFile) && !keys.includes(latest.replace(recordFile, claimFile));
+}
+
 /** The latest shutdown of a lineage, complete or not. Its number is 0 if there never was one. */
 export interface Shutdown {
   readonly number: number;

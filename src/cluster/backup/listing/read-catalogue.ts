@@ -23,6 +23,7 @@ import type {
 } from '../../../adapters/object-stores/object-store.ts';
 import { inParallel } from '../../../base/clock/in-parallel.ts';
 import { sanitize, truncateText } from '../../../base/errors/sanitize.ts';
+import { isShutDown } from '../../shutdown/shutdown-log.ts';
 import { withLaterChanges } from '../change-log/segments/list-change-logs.ts';
 import { type BackupMeta, backupMetaSchema } from './backup-meta.ts';
 import { CachedObjectListing } from './cached-object-listing.ts';
@@ -180,7 +181,9 @@ export class Catalogue {
       entries.push({ kind: 'single', id, takenAt, storedBytes });
     }
     const alive = objects.flatMap(({ key }) => parseAliveRecordKey(key) ?? []);
-    const ordered = withAliveRecords(sortSnapshots(entries), alive);
+    const ordered = withAliveRecords(sortSnapshots(entries), alive, (lineage) =>
+      isShutDown(objects, lineage),
+    );
     const inaccessible = objects.flatMap(inaccessibleSnapshot);
     const unreadable = [...readings.flatMap(({ unknown }) => unknown ?? []), ...inaccessible];
     const missing =

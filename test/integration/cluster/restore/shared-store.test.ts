@@ -27,7 +27,7 @@ test('S33: an idle original refuses a copy that can reach it, and survives one t
   await live.isSettled();
   await putKey(live.gateway, '/app/who', 'live');
   const { revision } = await live.gateway.status();
-  const { lineage } = await shelf.hasSnapshot(revision, { cluster: original });
+  const { lineage, id } = await shelf.hasSnapshot(revision, { cluster: original });
 
   copy.start();
   await staging.hasLogged(/may still have data/, 30_000);
@@ -49,6 +49,9 @@ test('S33: an idle original refuses a copy that can reach it, and survives one t
   expect(list.stdout).toMatch(
     new RegExp(`${copyLineage} +no +COPY of ${lineage} +n1 at ${staging.peerUrl}`),
   );
+
+  const verified = await live.run('snapshot', 'verify');
+  expect(verified.stdout, verified.stderr).toContain(id);
 
   // The copy's shutdown record would let new machines restore it automatically.
   await staging.stop();

@@ -3,6 +3,7 @@ import { renderApproval } from '../../../../src/cli/restore/preview.ts';
 import { pointInsteadOfLatest } from '../../../../src/cluster/backup/listing/restorable-points.ts';
 import { findRestoreTarget } from '../../../../src/cluster/recovery/plan-restore.ts';
 import { BackupFixture } from '../../../support/built-backup.ts';
+import { SharedStore } from '../../../support/shared-store.ts';
 import { surveying } from '../../cli/status-example.ts';
 
 /** A cluster that was restored once, and whose second lineage has a change log. */
@@ -43,4 +44,18 @@ test('S28: a remedy names a point if only the node can tell which lineage is its
   const requester = { lineages: [], lastSeen, etcdVersion: '3.6.14' };
   const point = await pointInsteadOfLatest(await built.reader(), requester);
   expect(point?.name).toContain(seen.id);
+});
+
+test('S33: the preview says whose snapshot it is, and names the other cluster', async () => {
+  const store = new SharedStore().alive('live', 'copy');
+  const report = { ...surveying, cluster: { ...surveying.cluster, lineage: 'live' } };
+  const node = { report, mode: 'approve', askPosition: async () => null } as const;
+  const previewOf = async (request: Parameters<typeof findRestoreTarget>[0]) =>
+    renderApproval({ ...(await findRestoreTarget(request, await store.reader(), node)), nowMs: 0 });
+  const own = await previewOf({ kind: 'latest' });
+  expect(own).toMatch(/taken by +a1 at .*Not restored: lineage copy of b1 at/s);
+  expect(own).not.toMatch(/Newer backup|ANOTHER CLUSTER/);
+  expect(await previewOf({ kind: 'latest', from: store.copy.id })).toMatch(
+    /ANOTHER CLUSTER.* b1 at/,
+  );
 });

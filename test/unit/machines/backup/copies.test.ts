@@ -5,6 +5,7 @@ import {
   bestRestorablePoint,
   newerRestorablePoints,
 } from '../../../../src/cluster/backup/listing/restorable-points.ts';
+import { ShutdownLog } from '../../../../src/cluster/shutdown/shutdown-log.ts';
 import { second } from '../../../support/built-backup.ts';
 import { nodesAt, parentAt, SharedStore, takenOn } from '../../../support/shared-store.ts';
 
@@ -83,6 +84,18 @@ describe('S33: once the original has recorded that it is alive', () => {
     store.snapshot(200, { lineage: 'moved', parent: parentAt(store.live), ...takenOn(['c1']) });
     expect(await restored(store, { nodes: atHome })).toBe('ambiguous');
     expect(await restored(store, { nodes: nodesAt(['c1']) })).toBe('moved');
+  });
+
+  test('new machines at the addresses of a side that was shut down do not revive it', async () => {
+    const store = labelled('prod', null);
+    const log = new ShutdownLog(store.objects, 'live', new AbortController());
+    await log.addRecord(1, { revision: 10, raftIndex: 1 });
+    const renamed = { ...atHome, names: ['x', 'y', 'z'] };
+    expect(await restored(store, { nodes: renamed })).toBe('ambiguous');
+    expect(await restored(store, { nodes: atHome })).toBe('live');
+    expect(await restored(store, { nodes: { ...renamed, gossipLabel: 'prod' } })).toBe('live');
+    await log.claim(1, { by: 'member', memberId: 'a1' });
+    expect(await restored(store, { nodes: renamed })).toBe('live');
   });
 
   test('a cloned disk that was recovered elsewhere does not replace the original', async () => {
