@@ -1,7 +1,7 @@
 import { largest } from '../largest.ts';
 import { childrenOf, lastLineages } from './lineages.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
-import { isE2dEntry } from './snapshot-order.ts';
+import { type E2dEntry, isE2dEntry, snapshotsByLineage } from './snapshot-order.ts';
 
 /**
  * S33: states that the cluster of `lineage` had quorum after it saw `other` in the backup store.
@@ -30,23 +30,47 @@ export function parseAliveRecordKey(key: string): AliveRecord | null {
   return lineage && other && lineage !== other ? { lineage, other, number: Number(number) } : null;
 }
 
-/** Sets `seenBy`, which therefore still counts once the writer's own snapshots are pruned. */
+/**
+ * Sets `end`, and `seenBy`, which therefore still counts once the writer's own snapshots are pruned.
+ * `shutdownOf` tells what became of a lineage's shutdown record.
+ */
 export function withAliveRecords(
   entries: readonly SnapshotEntry[],
   records: readonly AliveRecord[],
-  isShutDown: (lineage: string) => boolean,
+  shutdownOf: (lineage: string) => 'unclaimed' | 'takenOver' | null,
 ): readonly SnapshotEntry[] {
-  const sharing = new Set(records.flatMap(({ lineage, other }) => [lineage, other]));
-  const stopped = [...sharing].filter(isShutDown);
-  return entries.map((entry) => {
-    if (!isE2dEntry(entry) || !sharing.has(entry.record.lineage)) return entry;
-    const about = records.filter(({ other }) => other === entry.record.lineage);
-    const seenBy = [...new Set(about.map(({ lineage }) => lineage))];
-    return {
-      ...entry,
-      ...(seenBy.length > 0 && { seenBy }),
-      ...(stopped.includes(entry.record.lineage) && { isShutDown: true as const }),
-    };
+  const factsOf = ([lineage, [newest]]: [string, readonly E2dEntry[]]) => {
+    const seenBy = [
+      ...new Set(records.filter(({ other }) => other === lineage).map((one) => one.lineage)),
+    ];
+    const isOutlived = records.length > 0 && mayBeOutlived(lineage, entries, records);
+    const shutdown = isOutlived || newest?.record.gossipLabel ? shutdownOf(lineage) : null;
+    const end = shutdown === 'unclaimed' ? isOutlived && ('retired' as const) : shutdown;
+    return [lineage, { ...(seenBy.length > 0 && { seenBy }), ...(end && { end }) }] as const;
+  };
+  const facts = new Map([...snapshotsByLineage(entries)].map(factsOf));
+  return entries.map((entry) =>
+    isE2dEntry(entry) ? { ...entry, ...facts.get(entry.record.lineage) } : entry,
+  );
+}
+
+/** Another cluster had the last word, or a cluster that was restored from this one never spoke. */
+function mayBeOutlived(
+  lineage: string,
+  entries: readonly SnapshotEntry[],
+  records: readonly AliveRecord[],
+): boolean {
+  const partners = records.flatMap((one) =>
+    one.lineage === lineage ? [one.other] : one.other === lineage ? [one.lineage] : [],
+  );
+  const isChild = (name: string) =>
+    entries.some(
+      (one) =>
+        isE2dEntry(one) && one.record.lineage === name && one.record.parent?.lineage === lineage,
+    );
+  return partners.some((other) => {
+    const theirs = lastAliveNumber(records, { lineage: other, other: lineage });
+    return theirs === 0 ? isChild(other) : theirs >= lastAliveNumber(records, { lineage, other });
   });
 }
 

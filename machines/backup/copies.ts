@@ -1,12 +1,5 @@
 import { ancestryIn, currentLineage, endedAncestorsOf, lastLineages } from './lineages.ts';
-import {
-  haveOtherOwners,
-  isOwnedBy,
-  labelOf,
-  mayBeOwnedBy,
-  mayHaveEnded,
-  type RestoringNodes,
-} from './owners.ts';
+import { isOwnedBy, labelOf, mayBeOwnedBy, mayHaveEnded, type RestoringNodes } from './owners.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
 import { type E2dEntry, isE2dEntry, snapshotsByLineage } from './snapshot-order.ts';
 
@@ -65,23 +58,16 @@ export function otherClustersOf(
 }
 
 /**
- * Returns the ended ancestors that only this cluster has lived through. One from which a cluster
- * elsewhere continues too may be that cluster's own past, of which this one is only a copy.
+ * Returns the ended ancestors that only this cluster has lived through. One from which another
+ * cluster continues too may be that cluster's own past, of which this one is only a copy.
  */
 export function ownAncestorsOf(entries: readonly SnapshotEntry[], name: string): readonly string[] {
   const ancestors = endedAncestorsOf(entries, name);
   if (ancestors.length === 0) return ancestors;
-  const byLineage = snapshotsByLineage(entries);
-  const differ = (a: string, b: string) =>
-    haveOtherOwners(byLineage.get(a) ?? [], byLineage.get(b) ?? []);
   const { livedBy } = ancestryIn(entries);
-  const alongside = lineagesAlongside(entries, name);
-  const others = lastLineages(entries).filter(
-    (other) => other !== name && (alongside.includes(other) || differ(name, other)),
-  );
-  const isOfOther = (ancestor: string, other: string) =>
-    livedBy(other).includes(ancestor) && (differ(name, ancestor) || !differ(other, ancestor));
-  const foreign = ancestors.findIndex((one) => others.some((other) => isOfOther(one, other)));
+  const others = lastLineages(entries).filter((other) => other !== name);
+  const ofOthers = new Set(others.flatMap(livedBy));
+  const foreign = ancestors.findIndex((one) => ofOthers.has(one));
   return foreign < 0 ? ancestors : ancestors.slice(0, foreign);
 }
 
@@ -128,7 +114,6 @@ function ancestorWithLabel(entries: readonly SnapshotEntry[], { gossipLabel }: R
   const path = ancestryIn(entries).livedBy(current.lineage);
   const labels = path.map((name) => labelOf(byLineage.get(name) ?? []));
   const index = labels.indexOf(gossipLabel);
-  // Only a restore that an operator requested records this. Others had evidence of the end (S2).
-  const wasRequested = byLineage.get(path[index - 1] ?? '')?.[0]?.record.parent?.leftBehind;
-  return wasRequested && labels[0] !== undefined ? (path[index] ?? null) : null;
+  const hasEnded = byLineage.get(path[index] ?? '')?.[0]?.end === 'takenOver';
+  return index > 0 && !hasEnded && labels[0] !== undefined ? (path[index] ?? null) : null;
 }

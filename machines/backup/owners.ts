@@ -29,11 +29,11 @@ export function isOwnedBy(
 }
 
 /**
- * S33: a cluster that shared the backup store and was shut down may have been retired, and its
- * addresses given to another. So it matches by address only under its members' names.
+ * S33: the addresses of a cluster that was retired may have gone to another. So it matches by
+ * address only under its members' names.
  */
 export function mayHaveEnded([newest]: Snapshots, { gossipLabel, names }: RestoringNodes): boolean {
-  if (!newest?.isShutDown || (gossipLabel !== null && labelOf([newest]) === gossipLabel))
+  if (newest?.end !== 'retired' || (gossipLabel !== null && labelOf([newest]) === gossipLabel))
     return false;
   return !names.every((name) => newest.record.members.some((member) => member.name === name));
 }

@@ -20,8 +20,11 @@ export type SnapshotEntry = {
       readonly changesUpTo?: number;
       /** The lineages whose clusters recorded that they are alive after they saw this one (S33). */
       readonly seenBy?: readonly string[];
-      /** Its lineage has an unclaimed shutdown record. Set only in a shared backup store. */
-      readonly isShutDown?: true;
+      /**
+       * How its lineage ended, where S33 depends on that. `takenOver`: new machines claimed its
+       * shutdown record. `retired`: it was shut down, and another cluster here may have outlived it.
+       */
+      readonly end?: 'takenOver' | 'retired';
     }
   /** Written by etcd-manager. Its lineage, revision and hash are not known in advance. */
   | { readonly kind: 'etcd-manager'; readonly etcdVersion: string }

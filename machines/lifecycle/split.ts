@@ -69,8 +69,11 @@ function lastingRivals(facts: SplitFacts): readonly Peer[] {
   const rivals = rivalsOf(facts);
   const isLasting = withstood !== undefined || rivals.some((one) => one.withstands);
   // `rivalsOf` has only the nodes that serve, but a split outlasts an election or a restart.
-  const isKnown = ({ lineage, withstands, plan }: Peer) =>
-    plan === null && (withstands === true || withstood?.includes(lineage ?? '') === true);
+  const isKnown = ({ lineage, withstands, plan, data }: Peer) =>
+    plan === null &&
+    data !== 'lost' &&
+    data !== 'none' &&
+    (withstands === true || withstood?.includes(lineage ?? '') === true);
   return facts.peers.filter((peer) =>
     rivals.includes(peer) ? isLasting : peer.clusterId !== clusterId && isKnown(peer),
   );

@@ -65,23 +65,30 @@ async function selectSnapshots(
 ): Promise<readonly SnapshotEntry[]> {
   const { entries } = backup.listing;
   const { argument = 'latest' } = invocation;
-  const newest = argument === 'latest' ? await newestOwnSnapshot(entries, session) : undefined;
-  if (newest === undefined) return [findEntry(entries, argument)];
-  if (newest.kind !== 'e2d' || !isOn('restore', invocation)) return [newest];
-  const plan = await backup.plan(
-    { kind: 'latest', from: newest.id },
-    restoreTargetFor(null, backup),
-  );
-  return plan.kind === 'plan' && plan.entry.id !== newest.id ? [newest, plan.entry] : [newest];
+  if (argument !== 'latest' || entries.length === 0) return [findEntry(entries, argument)];
+  const selected: SnapshotEntry[] = [];
+  for (const newest of await newestSnapshots(entries, session)) {
+    selected.push(newest);
+    if (newest.kind !== 'e2d' || !isOn('restore', invocation)) continue;
+    const plan = await backup.plan(
+      { kind: 'latest', from: newest.id },
+      restoreTargetFor(null, backup),
+    );
+    if (plan.kind === 'plan' && plan.entry.id !== newest.id) selected.push(plan.entry);
+  }
+  return selected;
 }
 
-/** S33: in a shared backup store, the newest snapshot may be a copy's. */
-async function newestOwnSnapshot(entries: readonly SnapshotEntry[], session: StoreSession) {
+/** S33: in a shared backup store, returns the local cluster's newest snapshot, or else each one's. */
+async function newestSnapshots(
+  entries: readonly SnapshotEntry[],
+  session: StoreSession,
+): Promise<readonly SnapshotEntry[]> {
   const [newest] = entries;
-  if (newest?.kind !== 'e2d' || otherClustersOf(entries, newest.record.lineage).length === 0)
-    return newest;
-  const own = findEntry(entries, 'latest', await localLineage(session));
-  return own.kind === 'e2d' ? snapshotsByLineage(entries).get(own.record.lineage)?.[0] : own;
+  const others = newest?.kind === 'e2d' ? otherClustersOf(entries, newest.record.lineage) : [];
+  if (others.length === 0) return entries.slice(0, 1);
+  const own = snapshotsByLineage(entries).get((await localLineage(session)) ?? '');
+  return own?.slice(0, 1) ?? [...entries.slice(0, 1), ...others];
 }
 
 const verdictLabels: ReadonlyMap<boolean | null, string> = new Map([

@@ -6,6 +6,7 @@ import {
   lastAliveNumber,
 } from '../../../machines/backup/alive-records.ts';
 import { originalsOf, otherClustersOf } from '../../../machines/backup/copies.ts';
+import { ancestryIn } from '../../../machines/backup/lineages.ts';
 import { describeOwner } from '../../../machines/backup/owners.ts';
 import { type E2dEntry, snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import type { Bounds, ObjectStore } from '../../adapters/object-stores/object-store.ts';
@@ -73,9 +74,12 @@ export class SharedStoreWatch {
     };
     this.#activity = new Map(newestOfEach.map((one) => [one.record.lineage, activityOf(one)]));
     const known = otherClustersOf(entries, own).map(({ record }) => record.lineage);
+    const { livedBy } = ancestryIn(known.length === 0 ? [] : entries);
+    const isEarlier = (lineage: string) =>
+      !livedBy(own).includes(lineage) && known.some((other) => livedBy(other).includes(lineage));
     // A cluster that this one has replaced is not a last lineage, but it may still be running.
     const isOther = (lineage: string) =>
-      known.includes(lineage) || (known.length === 0 && hasAsked(lineage));
+      known.includes(lineage) || (hasAsked(lineage) && !isEarlier(lineage));
     this.#others = newestOfEach
       .filter(({ record }) => isOther(record.lineage))
       .map((newest) => ({

@@ -51,13 +51,19 @@ function archivedClaim({ sizeBytes }: StoredObject): Claim {
   return isMember ? { by: 'member' } : { by: 'new-machines', nodes: [] };
 }
 
-/** Tells from a listing whether a lineage's latest shutdown has a record, and no claim. */
-export function isShutDown(objects: readonly StoredObject[], lineage: string): boolean {
+/** Tells from a listing what became of a lineage's latest shutdown record. Null if it is void. */
+export function listedShutdown(
+  objects: readonly StoredObject[],
+  lineage: string,
+): 'unclaimed' | 'takenOver' | null {
   const prefix = `${shutdownDirectory}/${encodeURIComponent(lineage)}/`;
-  const keys = objects.map(({ key }) => key).filter((key) => key.startsWith(prefix));
-  const latest = keys.toSorted().at(-1) ?? '';
+  const own = objects.filter(({ key }) => key.startsWith(prefix));
   // Of the files of one shutdown, the record sorts last.
-  return latest.endsWith(recordFile) && !keys.includes(latest.replace(recordFile, claimFile));
+  const latest = own.at(-1)?.key ?? '';
+  if (!latest.endsWith(recordFile)) return null;
+  const claim = own.find(({ key }) => key === latest.replace(recordFile, claimFile));
+  if (claim === undefined) return 'unclaimed';
+  return archivedClaim(claim).by === 'new-machines' ? 'takenOver' : null;
 }
 
 /** The latest shutdown of a lineage, complete or not. Its number is 0 if there never was one. */

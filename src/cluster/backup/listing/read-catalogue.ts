@@ -23,7 +23,7 @@ import type {
 } from '../../../adapters/object-stores/object-store.ts';
 import { inParallel } from '../../../base/clock/in-parallel.ts';
 import { sanitize, truncateText } from '../../../base/errors/sanitize.ts';
-import { isShutDown } from '../../shutdown/shutdown-log.ts';
+import { listedShutdown } from '../../shutdown/shutdown-log.ts';
 import { withLaterChanges } from '../change-log/segments/list-change-logs.ts';
 import { type BackupMeta, backupMetaSchema } from './backup-meta.ts';
 import { CachedObjectListing } from './cached-object-listing.ts';
@@ -182,7 +182,7 @@ export class Catalogue {
     }
     const alive = objects.flatMap(({ key }) => parseAliveRecordKey(key) ?? []);
     const ordered = withAliveRecords(sortSnapshots(entries), alive, (lineage) =>
-      isShutDown(objects, lineage),
+      listedShutdown(objects, lineage),
     );
     const inaccessible = objects.flatMap(inaccessibleSnapshot);
     const unreadable = [...readings.flatMap(({ unknown }) => unknown ?? []), ...inaccessible];

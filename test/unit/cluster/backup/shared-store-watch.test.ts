@@ -77,6 +77,16 @@ test('S33: a copy that has stopped causes no warning after the original’s next
   expect(watch.active).toEqual([]);
 });
 
+test('S33: a stopped copy does not hide a replaced cluster that still runs', async () => {
+  const [store, clock] = [new SharedStore().alive('live', 'copy'), { ms: 0 }];
+  const parent = { ...parentAt(store.live), replaces: 'live' };
+  store.snapshot(200, { lineage: 'live2', parent, ...takenOn(['a1']) });
+  const [old, rebuilt] = [nodeOf(store, 'live', clock), nodeOf(store, 'live2', clock)];
+  for (const node of [old, rebuilt, old]) await node.step();
+  expect(old.warnings()).toEqual([expect.stringContaining('lineage live2 of')]);
+  expect(rebuilt.warnings()).toEqual([expect.stringContaining('lineage live of')]);
+});
+
 test('S33: an unrelated lineage is asked once, and causes a warning only if it answers', async () => {
   const [store, clock] = [new SharedStore({ copy: { parent: null } }), { ms: 0 }];
   const live = nodeOf(store, 'live', clock);

@@ -12,6 +12,9 @@ import { nodesAt, parentAt, SharedStore, takenOn } from '../../../support/shared
 const etcdVersion = '3.6.14';
 const atHome = nodesAt(['a1', 'a2', 'a3']);
 
+const shutdownLogOf = ({ objects }: SharedStore) =>
+  new ShutdownLog(objects, 'live', new AbortController());
+
 /** Returns the lineage that a request restores, or the reason for its refusal. */
 async function restored(store: SharedStore, requester = {}, request = { kind: 'latest' }) {
   const plan = await (await store.reader()).plan(request, {
@@ -88,12 +91,19 @@ describe('S33: once the original has recorded that it is alive', () => {
 
   test('new machines at the addresses of a side that was shut down do not revive it', async () => {
     const store = labelled('prod', null);
-    const log = new ShutdownLog(store.objects, 'live', new AbortController());
+    const log = shutdownLogOf(store);
     await log.addRecord(1, { revision: 10, raftIndex: 1 });
     const renamed = { ...atHome, names: ['x', 'y', 'z'] };
     expect(await restored(store, { nodes: renamed })).toBe('ambiguous');
     expect(await restored(store, { nodes: atHome })).toBe('live');
     expect(await restored(store, { nodes: { ...renamed, gossipLabel: 'prod' } })).toBe('live');
+    // The original answered last, so it was the copy that ended.
+    const outlasting = labelled('prod', null).alive('copy', 'live', 2).alive('live', 'copy', 3);
+    await shutdownLogOf(outlasting).addRecord(1, { revision: 10, raftIndex: 1 });
+    expect(await restored(outlasting, { nodes: renamed })).toBe('live');
+    expect(await restored(outlasting.alive('copy', 'live', 4), { nodes: renamed })).toBe(
+      'ambiguous',
+    );
     await log.claim(1, { by: 'member', memberId: 'a1' });
     expect(await restored(store, { nodes: renamed })).toBe('live');
   });
@@ -168,19 +178,22 @@ describe('S33: without evidence that both ran at the same time', () => {
     store.snapshot(200, { lineage: 'live2', parent: parentAt(store.live), ...takenOn(['a1']) });
     const { entries } = await store.listing();
     expect(ownAncestorsOf(entries, 'copy')).toEqual([]);
-    expect(ownAncestorsOf(entries, 'live2')).toEqual(['live']);
+    expect(ownAncestorsOf(entries, 'live2')).toEqual([]);
+    const noticed = await store.alive('live', 'copy').listing();
+    expect(ownAncestorsOf(noticed.entries, 'live2')).toEqual(['live']);
   });
 
   test('nodes with the label of the original do not get a lineage with another label', async () => {
     const labels = { live: { gossipLabel: 'prod' }, copy: { gossipLabel: 'test' } };
-    const automatic = new SharedStore(labels);
-    const parent = { ...automatic.copy.parent, leftBehind: 'a1b2c3' };
-    const store = new SharedStore({ ...labels, copy: { ...labels.copy, parent } });
+    const store = new SharedStore(labels);
     const nodes = nodesAt(['c1'], 'prod');
     expect(await restored(store, { nodes })).toBe('ambiguous');
     expect(await restored(store, { nodes }, { kind: 'revision', revision: 100 })).toBe('ambiguous');
     expect(await restored(store, { nodes: nodesAt(['c1'], 'test') })).toBe('copy');
     // A cluster that moved to another label after a shutdown can move back.
-    expect(await restored(automatic, { nodes })).toBe('copy');
+    await shutdownLogOf(store).addRecord(1, { revision: 10, raftIndex: 1 });
+    const claimant = { nodeId: 'n', name: 'b1', peerUrl: 'http://b1:2380' };
+    await shutdownLogOf(store).claim(1, { by: 'new-machines', nodes: [claimant] });
+    expect(await restored(store, { nodes })).toBe('copy');
   });
 });

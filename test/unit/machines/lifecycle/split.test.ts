@@ -113,6 +113,7 @@ describe('S33: a split', () => {
     const unready = sees(leader(labelled, { withstood: ['l2'] }), restored());
     expect(yields(sees(unready, restored({ status: 'starting' })))).toBe(true);
     expect(yields(sees(unready, restored({ status: 'stopping', liveness: 'left' })))).toBe(true);
+    expect(yields(sees(unready, restored({ status: 'joining', data: 'lost' })))).toBeUndefined();
   });
 
   test('keeps a cluster without quorum from sharing the clients of one that serves', () => {
