@@ -95,6 +95,7 @@ export class LivenessChecker implements Checker {
     const hasAllData = world.machines.every(
       ({ disk, dataLost }) => !dataLost && disk.state !== 'unreadable',
     );
+    if (this.#isBlockedByCap(world, { serving, unhealthy })) return null;
     if (hasAllData && !isBootstrapBlocked(world)) {
       return 'no data was lost, but the cluster is not healthy';
     }
@@ -105,6 +106,24 @@ export class LivenessChecker implements Checker {
       return 'the cluster is serving and may replace members, but a node has not rejoined';
     }
     return canRestore(world) ? 'all disks are lost, but an intact backup was not restored' : null;
+  }
+
+  /**
+   * Tells whether only removed members are left out, because etcd admits none while a voter is
+   * permanently down, and the limit on removals forbids removing that voter (S14).
+   */
+  #isBlockedByCap(world: World, { serving, unhealthy }: Nodes): boolean {
+    const [clusterId, other] = clustersOf(serving);
+    if (clusterId === undefined || other !== undefined || unhealthy.length === 0) return false;
+    const removed = this.#removed.get(clusterId) ?? new Set();
+    const { ids } = votersOf(world, clusterId);
+    const isLeftOut = ({ disk, config }: SimulatedMachine) =>
+      removed.has(disk.data?.memberId ?? '') && removed.size >= config.maxRemovalsPerHour;
+    const isDeadVoter = (machine: SimulatedMachine) =>
+      !expectedMachines(world).includes(machine) &&
+      !serving.includes(machine) &&
+      ids.includes(machine.disk.data?.memberId ?? '');
+    return unhealthy.every(isLeftOut) && world.machines.some(isDeadVoter);
   }
 
   /**
