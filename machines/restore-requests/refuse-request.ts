@@ -34,7 +34,10 @@ export function refuseRestoreRequest(
   const { plan, lineage } = context.identity;
   const isKnownOnlyByPlan =
     request.kind === 'rebuild' && lineage === null && localLineage(context) !== null;
-  if (plan !== null && !isKnownOnlyByPlan)
+  // S28: a plan that was carried out binds nobody once its data is lost again.
+  const isLostAgain =
+    request.kind === 'approve' && plan?.stage === 'launched' && context.decision?.kind === 'ask';
+  if (plan !== null && !isKnownOnlyByPlan && !isLostAgain)
     return `this node has already agreed to plan ${plan.plan.id}`;
   switch (request.kind) {
     case 'approve':

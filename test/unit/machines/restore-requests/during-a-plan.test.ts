@@ -8,7 +8,7 @@ import {
   callOff,
   plan,
 } from '../../../support/bound-to-go-back.ts';
-import { member, peer, settings, statuses } from '../../../support/builders.ts';
+import { identity, member, peer, settings, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared } from '../../../support/chart-run.ts';
 
 describe('a rollback plan whose coordinator is gone', () => {
@@ -165,4 +165,17 @@ test.each([
     .fails('chooseSnapshot', code)
     .elapse('restoreRetry');
   expect(run.context.order?.kind).toBe(kind);
+});
+
+test('S28: a node that lost its data just after a restore accepts the next approval', () => {
+  const peers = [peer('b', { data: 'lost' }), peer('c', { data: 'lost' })];
+  const plan = { stage: 'launched', plan: { id: 'p1', coordinator: 'a', members: [] } } as const;
+  const run = new ChartRun(settings('a', { restorePolicy: 'manual' }))
+    .done('prepare', prepared({ store: 'snapshot', identity: identity('a', { plan }) }))
+    .send({ type: 'gossip.changed', atMs: 0, peers });
+  const order = { kind: 'approve', snapshotId: 's0', lineage: null } as const;
+  expect(run.context.decision).toMatchObject({ kind: 'ask', rule: 'S4' });
+  expect(refuseRestoreRequest(run.context, order)).toBeNull();
+  run.send({ type: 'operator.restore.requested', order });
+  expect(run.input('writeIdentity', 'forgetPlan').identity.plan).toBeNull();
 });
