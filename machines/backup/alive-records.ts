@@ -31,7 +31,7 @@ export function parseAliveRecordKey(key: string): AliveRecord | null {
 }
 
 /**
- * Sets `end`, and `seenBy`, which therefore still counts once the writer's own snapshots are pruned.
+ * Sets `end` and `seenBy`. The latter still counts once the writer's own snapshots are pruned.
  * `shutdownOf` tells what became of a lineage's shutdown record.
  */
 export function withAliveRecords(

@@ -22,7 +22,7 @@ export type SnapshotEntry = {
       readonly seenBy?: readonly string[];
       /**
        * How its lineage ended, where S33 depends on that. `takenOver`: new machines claimed its
-       * shutdown record. `retired`: it was shut down, and another cluster here may have outlived it.
+       * shutdown record. `retired`: it was shut down, and another cluster may have outlived it.
        */
       readonly end?: 'takenOver' | 'retired';
     }

@@ -79,7 +79,7 @@ async function selectSnapshots(
   return selected;
 }
 
-/** S33: in a shared backup store, returns the local cluster's newest snapshot, or else each one's. */
+/** S33: in a shared backup store, returns the newest snapshot of this cluster, or of each. */
 async function newestSnapshots(
   entries: readonly SnapshotEntry[],
   session: StoreSession,
