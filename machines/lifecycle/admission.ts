@@ -123,6 +123,20 @@ function isUnstarted(entry: Member, { identity }: LifecycleFacts): boolean {
   return id === identity.memberId && learner && name === '' && isListed;
 }
 
+/**
+ * S33: a restored cluster whose backup is not the one this node would restore may be a copy. Or it
+ * has replaced the original (S15), and wants this node as a spare. Only an operator knows.
+ */
+function adviseIfCopy({ origin }: LifecycleFacts, { clusterId, record }: ReachableAnswer) {
+  if (record?.parent === undefined || origin === null || origin.lineage === record.lineage) {
+    return {};
+  }
+  const text =
+    `If cluster ${clusterId} is a copy, and this node belongs to the original, give each ` +
+    'cluster its own --gossip-label. The original can then be restored.';
+  return { remedies: [takeAction('change-flags', text)] };
+}
+
 function decideWithoutEntry(facts: LifecycleFacts, answer: ReachableAnswer): Decision {
   const { memberId: id } = facts.identity;
   if (id !== null && mustStandByAfterLeaving({ id }, answer.record ?? facts.identity)) {
@@ -144,6 +158,7 @@ function decideWithoutEntry(facts: LifecycleFacts, answer: ReachableAnswer): Dec
       reason:
         `the cluster already has all ${desiredSize} members. This node is on standby until a member ` +
         `is removed${desiredSize < 7 ? growth : ''}`,
+      ...adviseIfCopy(facts, answer),
       facts: cited,
     };
   }
