@@ -369,10 +369,14 @@ async function restoreIntoManagedCluster(run: Run): Promise<void> {
   );
   expect(sentence).toContain('written by e2d backup');
   expect(node.etcdPids).toEqual([]);
-  const { exit, err } = await callE2d(
-    ...['restore', 'latest', '--yes', '--lineage', run.lineage, '--data-dir', node.dataDir],
-    ...longTimeoutFlags,
-  );
+  const restore = () =>
+    callE2d(
+      ...['restore', 'latest', '--yes', '--lineage', run.lineage, '--data-dir', node.dataDir],
+      ...longTimeoutFlags,
+    );
+  expect((await restore()).err).toContain('Refusing to start a second cluster');
+  await Promise.all(run.etcd.members.map((member) => member.kill()));
+  const { exit, err } = await restore();
   expect(exit, err).toBe(0);
   await run.spare.isHealthy();
   expect(await keysOf(node)).toEqual(run.keys);
