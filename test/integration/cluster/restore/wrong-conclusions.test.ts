@@ -27,6 +27,9 @@ test('S6: a drill that wrote to the backup store is not mistaken for the lost id
     expect(approved, approved.stderr).toMatchObject({ code: 0 });
   };
 
+  // An original that answers would refuse the drill, and one that runs would notice it (S33).
+  const node = liveCluster.node(0);
+  await node.killBoth();
   const drill = clusterWith('--restore-policy', 'manual');
   drill.start();
   // `e2d restore` can be refused while the node is still gathering facts.
@@ -39,8 +42,6 @@ test('S6: a drill that wrote to the backup store is not mistaken for the lost id
   });
   await drill.destroy();
 
-  const node = liveCluster.node(0);
-  await node.killBoth();
   await node.loseDisk();
   liveCluster.start();
   await node.isInState(/awaitingOperator/);
