@@ -73,6 +73,7 @@ describe('e2d inspect', () => {
     expect(out).toMatch(/^stateDiagram-v2\n/);
     const [, marked = ''] = /^ *class (\S+) active$/m.exec(out) ?? [];
     expect(marked.split(',').sort()).toEqual([
+      'backup_active_aliveRecords_idle',
       'backup_active_changeLog_idle',
       'backup_active_restoreTests_idle',
       'backup_active_snapshots_idle',
