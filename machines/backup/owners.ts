@@ -55,8 +55,12 @@ export function haveOtherOwners(a: Snapshots, b: Snapshots): boolean {
   return !urlsOf(b).some((url) => isListedAt({ peerUrls }, url));
 }
 
+export function describeMember({ name, id, peerUrls }: E2dEntry['record']['members'][number]) {
+  return `${name || id} at ${peerUrls[0]}`;
+}
+
 /** Describes the cluster that took a snapshot: `n1 at http://10.0.0.1:2380 (gossip label prod)`. */
 export function describeOwner({ record: { members, gossipLabel } }: E2dEntry): string {
-  const names = members.map(({ name, id, peerUrls }) => `${name || id} at ${peerUrls[0]}`);
+  const names = members.map(describeMember);
   return `${names.toSorted().join(', ')}${gossipLabel ? ` (gossip label ${gossipLabel})` : ''}`;
 }

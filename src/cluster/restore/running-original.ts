@@ -1,5 +1,5 @@
 import { ancestryIn, lineagesSince } from '../../../machines/backup/lineages.ts';
-import { isOwnedBy } from '../../../machines/backup/owners.ts';
+import { describeMember, isOwnedBy } from '../../../machines/backup/owners.ts';
 import type { Requester } from '../../../machines/backup/planner/types.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { isE2dEntry, snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
@@ -45,7 +45,7 @@ export async function findRunningOriginal(
   });
   const found = (await Promise.all(checks)).find(({ running }) => running.length > 0);
   if (found === undefined) return null;
-  const names = found.running.map(({ name, id, peerUrls }) => `${name || id} at ${peerUrls[0]}`);
+  const names = found.running.map(describeMember);
   const { lineage } = found.record;
   const own = ownAncestorOf(lineage, entries, seeker);
   return { lineage, members: names, ...(own && { ownPoint: `${own.id}@latest` }) };

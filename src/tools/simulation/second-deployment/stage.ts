@@ -16,7 +16,7 @@ export interface Stage {
   readonly coverage: Coverage;
   readonly schedule: FaultSchedule;
   readonly checkers: CheckerSet;
-  /** The checkers that have judged the cluster so far, and can go on. */
+  /** The original's safety checkers, which keep running next to a second deployment. */
   readonly safety: readonly Checker[];
 }
 
