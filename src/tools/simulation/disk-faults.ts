@@ -110,7 +110,7 @@ function unmountDisk(world: World, machine: SimulatedMachine, fault: DrawnFault)
   const mount = disk.unmount();
   return () => {
     // An e2d that has never seen the disk uses the mount point. The empty disk then hides its data.
-    if (!machine.knowsDisk && disk.data !== null && disk.everything.length === 1) {
+    if (!machine.knowsDisk && disk.wouldHideData) {
       world.recordDiskLoss(machine);
       disk.wipe();
       machine.killEtcd();
