@@ -88,7 +88,7 @@ export function identityAtStart(
 }
 
 /** Tells whether the node's size comes from a running or restored cluster, and not from a flag. */
-function hasReachedSize({ plan, memberId }: Identity): boolean {
+export function hasReachedSize({ plan, memberId }: Identity): boolean {
   if (plan === null) return memberId !== null;
   const { snapshot } = plan.plan;
   return snapshot !== undefined && !snapshot.isByHand;

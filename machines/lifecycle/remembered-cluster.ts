@@ -1,5 +1,6 @@
 import { advise, type Remedy, resetNodes, restartWith, runCommand, takeAction } from '../remedy.ts';
 import type { Decision } from './decision.ts';
+import { hasReachedSize } from './identity-at-start.ts';
 import {
   cite,
   type LifecycleFacts,
@@ -49,16 +50,29 @@ export function askForReachedSize(facts: LifecycleFacts): Decision | null {
   // A cluster restored in order to grow uses the size in its flags. A single node knows no peers.
   const mayDiffer = data.kind === 'none' && clusterId === null && own > 1 && backupSize > 1;
   if (!mayDiffer || own === backupSize || 1 + empty.length < Math.min(own, backupSize)) return null;
+  const snapshotSize = `the newest snapshot is from a cluster of ${backupSize} members`;
+  const cited = cite(facts, { present, reachedSize: backupSize });
+  // S28: a node that launched a restore keeps that size, whatever its flag says.
+  if (hasReachedSize(identity)) {
+    return {
+      kind: 'ask',
+      rule: 'S4',
+      reason: `${snapshotSize}, but this node lost its data after a restore with ${own} members`,
+      ...advise(
+        takeAction('start-members', 'Start the other members of that restore.'),
+        resetNodes({ when: 'Only if their data is also permanently lost', on: [identity.name] }),
+      ),
+      facts: cited,
+    };
+  }
   const start = restartWith(['-n', String(backupSize)], 'all nodes');
   const when = `To restore it with ${own} members instead`;
   return {
     kind: 'ask',
     rule: 'S4',
-    reason:
-      `the newest snapshot is from a cluster of ${backupSize} members, but this node was started ` +
-      `with -n ${own}`,
+    reason: `${snapshotSize}, but this node was started with -n ${own}`,
     ...(present < own ? advise(start) : advise(start, runCommand(restoreArgs(facts), { when }))),
-    facts: cite(facts, { present, reachedSize: backupSize }),
+    facts: cited,
   };
 }
 
