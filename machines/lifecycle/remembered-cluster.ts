@@ -50,29 +50,30 @@ export function askForReachedSize(facts: LifecycleFacts): Decision | null {
   // A cluster restored in order to grow uses the size in its flags. A single node knows no peers.
   const mayDiffer = data.kind === 'none' && clusterId === null && own > 1 && backupSize > 1;
   if (!mayDiffer || own === backupSize || 1 + empty.length < Math.min(own, backupSize)) return null;
-  const snapshotSize = `the newest snapshot is from a cluster of ${backupSize} members`;
-  const cited = cite(facts, { present, reachedSize: backupSize });
-  // S28: a node that launched a restore keeps that size, whatever its flag says.
-  if (hasReachedSize(identity)) {
-    return {
-      kind: 'ask',
-      rule: 'S4',
-      reason: `${snapshotSize}, but this node lost its data after a restore with ${own} members`,
-      ...advise(
-        takeAction('start-members', 'Start the other members of that restore.'),
-        resetNodes({ when: 'Only if their data is also permanently lost', on: [identity.name] }),
-      ),
-      facts: cited,
-    };
-  }
-  const start = restartWith(['-n', String(backupSize)], 'all nodes');
-  const when = `To restore it with ${own} members instead`;
-  return {
+  const when = `To restore the snapshot with ${own} members instead`;
+  const restore = present < own ? [] : [runCommand(restoreArgs(facts), { when })];
+  const ask = {
     kind: 'ask',
     rule: 'S4',
-    reason: `${snapshotSize}, but this node was started with -n ${own}`,
-    ...(present < own ? advise(start) : advise(start, runCommand(restoreArgs(facts), { when }))),
-    facts: cited,
+    facts: cite(facts, { present, reachedSize: backupSize }),
+  } as const;
+  const snapshotSize = `the newest snapshot is from a cluster of ${backupSize} members`;
+  if (!hasReachedSize(identity)) {
+    return {
+      ...ask,
+      reason: `${snapshotSize}, but this node was started with -n ${own}`,
+      ...advise(restartWith(['-n', String(backupSize)], 'all nodes'), ...restore),
+    };
+  }
+  // S28: a node that launched a restore keeps that size, whatever its flag says.
+  return {
+    ...ask,
+    reason: `${snapshotSize}, but this node lost its data after a restore with ${own} members`,
+    ...advise(
+      takeAction('repair-disk', 'Start all members of that restore with their original disks.'),
+      ...restore,
+      resetNodes({ when: 'Only if all their data is permanently lost', on: [identity.name] }),
+    ),
   };
 }
 

@@ -758,6 +758,28 @@ describe('the restore decision', () => {
   });
 
   test.each([
+    ['are present', lostDiskPeers, ['repair-disk', 'restore latest', 'reset on a']],
+    [
+      'are down',
+      ['d', 'e'].map((name) => peer(name, { requiredSize: 5 })),
+      ['repair-disk', 'reset on a'],
+    ],
+  ])('S28: a lost restore has fixed another size, and its members %s', (_, peers, expected) => {
+    const facts = {
+      identity: bound('launched'),
+      peers,
+      store: 'snapshot',
+      origin: { ...origin, requiredSize: 5 },
+    } as const;
+    const decision = decide(lifecycleFacts(facts));
+    expect(decision.reason).toContain('this node lost its data after a restore with 3 members');
+    const offered = decision.remedies.map(
+      ({ action, args, on }) => action ?? `${args.join(' ')}${on ? ` on ${on}` : ''}`,
+    );
+    expect(offered).toEqual(expected);
+  });
+
+  test.each([
     ['remembers a missing voter that joined after the snapshot', 90, 'ask S2'],
     ['remembers a member list that is older than the snapshot', 40, `${restores} S4`],
     ['remembers the members of an earlier cluster', 90, `${restores} S4`, 'old-'],
