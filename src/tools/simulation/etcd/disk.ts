@@ -87,7 +87,9 @@ export class EtcdDisk {
   /** True if ending one more fault mounts an empty disk over data in the mount point. */
   get wouldHideData(): boolean {
     const { data, isCorrupt } = this.#volume;
-    return this.#unmountCount === 1 && this.#mountPoint.data !== null && data === null && !isCorrupt;
+    return (
+      this.#unmountCount === 1 && this.#mountPoint.data !== null && data === null && !isCorrupt
+    );
   }
 
   get #visibleVolume(): Volume {
