@@ -61,9 +61,11 @@ export class RestoreFailed extends E2dError {
 const allRevisions = { from: 0, to: Number.POSITIVE_INFINITY };
 const timeoutMs = 3_000;
 const watchMs = 30_000;
+const decisionMs = 5_000;
 
 /** Runs `e2d recover` or `e2d restore` with the real command's decisions, and confirms it. */
 export async function runE2d(world: World, machine: SimulatedMachine, args: readonly string[]) {
+  await waitForDecision(world, machine);
   const report = statusOf(machine);
   if (report === null) throw refused('e2d is not running on this machine.', 'Start it.');
   const node = { machine, report };
@@ -75,6 +77,14 @@ export async function runE2d(world: World, machine: SimulatedMachine, args: read
     : restore(node, first ?? ''));
   submit(world, machine, request);
   await watch(world, machine, request);
+}
+
+/** After a failure, a node refuses commands until it has decided again, and says to retry. */
+async function waitForDecision(world: World, machine: SimulatedMachine): Promise<void> {
+  const deadlineMs = world.time.nowMs() + decisionMs;
+  const isUndecided = (report: StatusReport | null) =>
+    report?.waitingFor === null && report.node.state.startsWith('active.deciding.');
+  while (world.time.nowMs() < deadlineMs && isUndecided(statusOf(machine))) await world.passed(500);
 }
 
 async function recover({ machine, report }: Node, named: string | null): Promise<Request> {
