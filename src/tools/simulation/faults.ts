@@ -203,7 +203,10 @@ const injections: Readonly<Record<FaultKind, Inject>> = {
   }),
   'wrong-size': (world, fault) => {
     const machine = targetMachine(world, fault);
-    machine.wrongSize = world.machines.length === 3 ? 5 : 3;
+    const size = world.machines.length === 3 ? 5 : 3;
+    // Only its size tells a neighbour from this cluster, so a new node would rightly join it.
+    if (world.neighbourSizes.has(size)) return null;
+    machine.wrongSize = size;
     machine.killE2d();
     return () => {
       machine.wrongSize = null;
