@@ -15,6 +15,9 @@ const stateValue: z.ZodType<StateValue> = z.lazy(() =>
   z.union([z.string(), z.record(z.string(), stateValue)]),
 );
 
+/** Real states have a few hundred characters. Reading a deeply nested one overflows the stack. */
+const maxStateLength = 2_000;
+
 const plainObject = z.record(z.string(), z.unknown());
 const anyEvent = z.looseObject({ type: z.string().min(1) });
 const sequenceNumber = z.int().positive();
@@ -96,7 +99,10 @@ export const entrySchema = z
     atMs: monotonicMs,
     actor: z.string().describe('The chart that received the event.'),
     event: anyEvent,
-    state: z.string().describe('The state after the event, parallel regions in parentheses.'),
+    state: z
+      .string()
+      .max(maxStateLength)
+      .describe('The state after the event, parallel regions in parentheses.'),
     effects: z.array(effectSchema),
     hash: chainHash,
   })

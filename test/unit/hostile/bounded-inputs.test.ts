@@ -24,7 +24,7 @@ import {
   decodeAnnouncement,
   encodeAnnouncement,
 } from '../../../src/cluster/peers/announcement-codec.ts';
-import { decodeHeader } from '../../../src/node/event-log/decode-line.ts';
+import { decodeHeader, decodeLine } from '../../../src/node/event-log/decode-line.ts';
 import { formatName, LineProblem } from '../../../src/node/event-log/line-syntax.ts';
 import { peer } from '../../support/builders.ts';
 import { cpuTimer } from '../../support/cpu-time.ts';
@@ -158,6 +158,15 @@ describe('external input', () => {
     expect(problemOf(`{${head},"version":1,"checkpoint":${checkpoint}}`)).toMatch(
       /nested too deeply/,
     );
+  });
+
+  test('is refused as the state of an event log entry', () => {
+    const entry = { seq: 1, atMs: 0, actor: 'node', event: { type: 'x' }, effects: [] };
+    const decode = (state: string) => decodeLine(Buffer.from(JSON.stringify({ ...entry, state })));
+    expect(decode('active.(a b)')).toMatchObject(entry);
+    expect(decode('('.repeat(80_000))).toMatchObject({
+      problem: expect.stringContaining('at state'),
+    });
   });
 
   test('is truncated in error messages', () => {
