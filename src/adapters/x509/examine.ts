@@ -2,6 +2,7 @@ import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
 import { binaryFormatOf } from '../../base/files/pem-file.ts';
 import { standardKey } from '../../e2db/tls-options.ts';
 import { chainOf } from './chain.ts';
@@ -370,5 +371,6 @@ function certificateProblem(
   { path }: { readonly path: string },
   texts: Pick<CertificateProblem, 'sentence' | 'remedy'>,
 ): CertificateProblem {
-  return { code, path, ...texts };
+  // The sentence may quote names from the certificate.
+  return { code, path, ...texts, sentence: sanitize(texts.sentence) };
 }

@@ -147,6 +147,10 @@ describe('each flaw has its own message', () => {
       'wrong-host: The certificate /etc/s.crt is not valid for db9.example: it lists no hosts.',
     ],
     [
+      files(root.issue('x', [], { ...validity, dnsNames: ['a\u001b[2J'] }), root.certificate),
+      'wrong-host: The certificate /etc/s.crt is not valid for 10.0.0.1: it lists only a?[2J.',
+    ],
+    [
       {
         ...files(root.issue('x', Array(22).fill('10.0.0.1'), validity), root.certificate),
         hosts: ['10.0.0.2'],
