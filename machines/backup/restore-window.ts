@@ -55,10 +55,12 @@ export function windowNeeds(request: WindowRequest): WindowNeeds {
     rest = rest.slice(snapshots.length);
     const keptLogs = snapshots.flatMap((one) => (withLog.has(one) && logs.get(one.id)) || []);
     let previous: E2dEntry | undefined;
-    let isContinuous = false;
+    // The scheduled snapshot before the oldest requested ones may have been pruned already.
+    let scheduled = snapshots.find(isScheduled);
     for (const entry of snapshots) {
+      if (isScheduled(entry)) scheduled = entry;
       // A node records the users only with continuous backup, even while its change log is down.
-      if (entry.record.trigger !== 'request') isContinuous = entry.record.usersMark !== undefined;
+      const isContinuous = scheduled?.record.usersMark !== undefined;
       if (!withLog.has(entry) && !isKept(entry)) {
         if (!candidates.has(entry) || defectOf(entry) !== null) continue;
         const around = keptLogs.filter((log) => spans(log, entry));
@@ -74,6 +76,8 @@ export function windowNeeds(request: WindowRequest): WindowNeeds {
   }
   return { withLog, alone, unread };
 }
+
+const isScheduled = ({ record }: E2dEntry): boolean => record.trigger !== 'request';
 
 /** A change log does not end at the next snapshot. Requested snapshots are taken alongside it. */
 function continuesAfter(log: ChangeLog, snapshot: E2dEntry): boolean {

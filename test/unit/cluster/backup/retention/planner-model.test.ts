@@ -244,7 +244,8 @@ test.each(seeds)(
   },
 );
 
-test.each(seeds.slice(0, randomRuns(60)))(
+/** In seed 56, the first round prunes the only scheduled snapshot before a gap. */
+test.each([...new Set([...seeds.slice(0, randomRuns(60)), 56])])(
   'S30: seed %i: pruning changes no answer inside the window',
   async (seed) => {
     const world = await randomWorld(seed, 20);
