@@ -60,7 +60,7 @@ export function windowNeeds(request: WindowRequest): WindowNeeds {
     for (const entry of snapshots) {
       if (isScheduled(entry)) scheduled = entry;
       // A node records the users only with continuous backup, even while its change log is down.
-      const isContinuous = scheduled?.record.usersMark !== undefined;
+      const isContinuous = (entry.record.usersMark ?? scheduled?.record.usersMark) !== undefined;
       if (!withLog.has(entry) && !isKept(entry)) {
         if (!candidates.has(entry) || defectOf(entry) !== null) continue;
         const around = keptLogs.filter((log) => spans(log, entry));

@@ -290,3 +290,27 @@ test.each([...new Set([...seeds.slice(0, randomRuns(60)), 56])])(
     }
   },
 );
+
+test('S30: requested snapshots stay in the window if continuous backup is turned off', async () => {
+  const store = new BackupFixture();
+  store.snapshot(10, { trigger: 'interval', usersMark: 'a' });
+  for (const revision of [20, 30, 60, 70])
+    store.snapshot(revision, { trigger: 'request', usersMark: 'a' });
+  const { lineage } = store.snapshot(90, { trigger: 'interval' });
+  const policy = { allMs: 0, hourlyMs: 40_000, dailyMs: 0, count: null };
+  const { signal } = new AbortController();
+  for (const round of ['first', 'second']) {
+    await pruneStore(store.view.catalogue, {
+      lineage,
+      policy,
+      nowMs: second(95),
+      force: true,
+      signal,
+    });
+    const { entries } = (await store.reader()).listing;
+    expect(
+      entries.map(({ record }) => record.revision),
+      round,
+    ).toEqual([90, 70, 60, 30, 20]);
+  }
+});
