@@ -70,7 +70,7 @@ export function askForReachedSize(facts: LifecycleFacts): Decision | null {
     ...ask,
     reason: `${snapshotSize}, but this node lost its data after a restore with ${own} members`,
     ...advise(
-      takeAction('repair-disk', 'Start all members of that restore with their original disks.'),
+      takeAction('start-members', 'Start all members of that restore with their original disks.'),
       ...restore,
       resetNodes({ when: 'Only if all their data is permanently lost', on: [identity.name] }),
     ),

@@ -758,11 +758,11 @@ describe('the restore decision', () => {
   });
 
   test.each([
-    ['are present', lostDiskPeers, ['repair-disk', 'restore latest', 'reset on a']],
+    ['are present', lostDiskPeers, ['start-members', 'restore latest', 'reset on a']],
     [
       'are down',
       ['d', 'e'].map((name) => peer(name, { requiredSize: 5 })),
-      ['repair-disk', 'reset on a'],
+      ['start-members', 'reset on a'],
     ],
   ])('S28: a lost restore has fixed another size, and its members %s', (_, peers, expected) => {
     const facts = {
