@@ -46,6 +46,14 @@ export function occupyPort(world: World, machine: SimulatedMachine): () => void 
   return () => etcd.kill();
 }
 
+export function hasRunningNeighbour({ neighbourRecords, etcd }: World, size: number): boolean {
+  return [...neighbourRecords].some(
+    ([id, record]) =>
+      (JSON.parse(record) as { readonly requiredSize: number }).requiredSize === size &&
+      (etcd.clusters().get(id)?.processes.length ?? 0) > 0,
+  );
+}
+
 /**
  * Starts a node of another cluster that has the same gossip addresses and label. Returns a
  * function that stops it, unless `stays` is set.

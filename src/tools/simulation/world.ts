@@ -88,8 +88,6 @@ export class World implements SharedWorld {
   readonly strangers = new Map<ClusterId, EtcdDisk>();
   /** The cluster records of the unrelated clusters that also run e2d, by cluster ID. */
   readonly neighbourRecords = new Map<ClusterId, string>();
-  /** The sizes of those clusters. */
-  readonly neighbourSizes = new Set<number>();
   /** When an operator last deleted keys, possibly including e2d's own. */
   keysDeletedAtMs: number | null = null;
   hasCertificates = false;
