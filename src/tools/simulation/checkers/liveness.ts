@@ -187,11 +187,11 @@ function quorumNeedsStoppedE2d(world: World): boolean {
   const clusterId = world.clusterIds.at(-1);
   if (clusterId === undefined) return false;
   const { ids, quorum } = votersOf(world, clusterId);
-  const stopped = world.machines.filter(
-    ({ isE2dGone, etcd, disk }) =>
-      isE2dGone && !etcd?.isRunning && ids.includes(disk.data?.memberId ?? ''),
+  const down = world.machines.filter(
+    ({ isGone, isE2dGone, etcd, disk }) =>
+      (isGone || isE2dGone) && !etcd?.isRunning && ids.includes(disk.data?.memberId ?? ''),
   );
-  return stopped.length > 0 && ids.length - stopped.length < quorum;
+  return down.some(({ isE2dGone }) => isE2dGone) && ids.length - down.length < quorum;
 }
 
 /**

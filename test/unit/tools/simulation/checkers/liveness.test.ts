@@ -157,6 +157,9 @@ test('accepts a lost quorum only if it needs a member whose e2d is permanently d
   stop(1);
   await run.pass(30_000);
   expect(verdict(world)).toEqual({ isWell: false, said: [] });
+  // The same holds if the other missing voter's whole machine is gone.
+  Object.assign(machineAt(world, 1), { isE2dGone: false, isGone: true });
+  expect(verdict(world)).toEqual({ isWell: false, said: [] });
 });
 
 test('expects an automatic restore during a TLS migration only if all use one scheme', async () => {
