@@ -64,12 +64,13 @@ class Script {
   }
 
   /** Replaces a member that lost its disk as many scripts do, by adding it directly as a voter. */
-  async replace(member: EtcdProcess): Promise<void> {
+  async replace(member: EtcdProcess, beforeStart: () => Promise<unknown>): Promise<void> {
     await this.ask(async (etcd) => {
       const { members } = await etcd.memberList();
       await etcd.remove(members.find(({ name }) => name === member.name)?.id ?? '', longTimeout);
       await etcd.addMember([member.peerUrl], longTimeout);
     });
+    await beforeStart();
     member.start('existing', initialClusterOf(this.#cluster.members));
     await waitUntilEtcdHealthy(member);
   }
@@ -86,7 +87,7 @@ test('an observing e2d changes nothing, and reports where it would have acted di
   for (const shadow of shadows) shadow.start();
   await Promise.all(shadows.map((shadow) => shadow.seesPeers(2)));
   const [, victim] = cluster.members;
-  const [, victimShadow] = shadows;
+  const [witness, victimShadow] = shadows;
   if (victim === undefined || victimShadow === undefined)
     throw new Error('the cluster is too small');
 
@@ -118,7 +119,14 @@ test('an observing e2d changes nothing, and reports where it would have acted di
   await script.writesUntil(isLate(), 'the script is late again');
   const before = await script.ask((etcd) => etcd.memberList());
   expect(before.members.map(({ name }) => name).sort()).toEqual(['m0', 'm1', 'm2']);
-  await script.replace(victim);
+  // A member that has started might have been a learner between two slow checks.
+  const isNew = ({ id }) => before.members.every((old) => old.id !== id);
+  await script.replace(victim, () =>
+    waitUntil(async () => (await witness.report()).members.some(isNew), {
+      what: 'an observing node sees the new member',
+      withinMs: 30_000,
+    }),
+  );
   await victimShadow.isInState(/standing\.voting/);
 
   const { revision } = await script.ask((etcd) => etcd.status());
