@@ -5,7 +5,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 /** Finds and kills processes. Functions that must work in an exit handler are synchronous. */
 
 /**
- * Returns a process's start time in clock ticks since boot. Null if it has exited or is a zombie.
+ * Returns a process's start time in clock ticks since boot, or null if all its threads have exited.
+ * The main thread can be a zombie while another thread still keeps the process's ports open.
  */
 export function startTimeOf(pid: number): string | null {
   let stat: string;
@@ -16,7 +17,8 @@ export function startTimeOf(pid: number): string | null {
   }
   // The name in parentheses may contain spaces and parentheses. The state is the field after it.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return fields[0] === 'Z' || fields[0] === 'X' ? null : (fields[19] ?? null);
+  const [state, threads, startTime = null] = [fields[0], Number(fields[17]), fields[19]];
+  return (state === 'Z' || state === 'X') && threads <= 1 ? null : startTime;
 }
 
 export function isRunning(pid: number): boolean {
