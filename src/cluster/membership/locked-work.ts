@@ -103,11 +103,12 @@ export async function underLock(
     kind: 'failed',
     fault: limit.signal.aborted ? lockTimeoutError.toInfo() : plainErrorOf(error),
   });
+  const requestedAtMs = deps.clock.nowMs();
   const acquired = await attemptRecoverableLock(purpose, deps, bounds).catch(failed);
   if (acquired.kind === 'busy') return { kind: 'busy', holder: acquired.holder.node };
   if (acquired.kind === 'failed') return acquired;
   const locked = { deps, lock: acquired.lock, bounds };
-  const outcome = await whileHeld(locked, limit, () => work(locked)).catch(failed);
+  const outcome = await whileHeld(locked, { limit, requestedAtMs }, work).catch(failed);
   // If the release fails, the lock expires within seconds.
   await releaseLock(deps.endpoint, locked.lock).catch(() => undefined);
   return outcome;
@@ -152,23 +153,31 @@ export async function attemptRecoverableLock(
 /**
  * Runs `work` and keeps renewing the lock's lease. Aborts `limit` when the lock may be about to
  * expire, because the work could otherwise overlap with another node's membership change.
+ *
+ * The work waits for a renewal only if taking the lock was slow. A follower forwards renewals to
+ * the leader's listed peer URL, so they fail after the leader has moved. A node that held the lock
+ * only to wait for them would keep the leader from correcting that URL.
  */
 async function whileHeld<T>(
-  { deps: { endpoint, clock }, lock: { leaseId }, bounds }: LockedWork,
-  limit: AbortController,
-  work: () => Promise<T>,
+  locked: LockedWork,
+  { limit, requestedAtMs }: { readonly limit: AbortController; readonly requestedAtMs: number },
+  work: (locked: LockedWork) => Promise<T>,
 ): Promise<T> {
+  const { endpoint, clock } = locked.deps;
+  const { leaseId } = locked.lock;
   const lastRenewalMs = clock.nowMs() + maxWorkMs;
-  const renewOptions = { ...bounds, timeoutMs: lockedWorkLimitMs / 2 };
+  const renewOptions = { ...locked.bounds, timeoutMs: lockedWorkLimitMs / 2 };
   let isDone = false;
   let timer: unknown;
-  const renew = async () => {
-    const requestedAtMs = clock.nowMs();
-    if (leaseId !== null) await endpoint.renewLease(leaseId, renewOptions);
-    if (isDone) return;
+  const startLimitAt = (startMs: number) => {
     clock.clearTimeout(timer);
-    const leftMs = requestedAtMs + lockedWorkLimitMs - clock.nowMs();
+    const leftMs = startMs + lockedWorkLimitMs - clock.nowMs();
     timer = clock.setTimeout(() => limit.abort(), leftMs);
+  };
+  const renew = async () => {
+    const startMs = clock.nowMs();
+    if (leaseId !== null) await endpoint.renewLease(leaseId, renewOptions);
+    if (!isDone) startLimitAt(startMs);
   };
   const renewAgain = async () => {
     if (leaseId === null || clock.nowMs() >= lastRenewalMs) return maxWorkMs;
@@ -177,10 +186,12 @@ async function whileHeld<T>(
       () => renewRetryMs,
     );
   };
-  await renew();
+  const wasSlow = clock.nowMs() - requestedAtMs > lockedWorkLimitMs / 2;
+  if (wasSlow || leaseId === null) await renew();
+  else startLimitAt(requestedAtMs);
   const renewals = startPolling(renewAgain, { clock, firstAfterMs: renewEveryMs });
   try {
-    return await work();
+    return await work(locked);
   } finally {
     isDone = true;
     renewals.stop();

@@ -34,6 +34,7 @@ interface Script {
   readonly lists?: readonly MemberList[];
   readonly removalsLastHour?: number;
   readonly lockIsLost?: boolean;
+  readonly lockTakesMs?: number;
   /** The sizes in the cluster record. If absent, there is no record. */
   readonly size?: ClusterDesiredState;
   /** The error that etcd returns for every membership change. */
@@ -54,6 +55,7 @@ function cluster({ lists = [three, two], removalsLastHour = 0, ...script }: Scri
   const asked: string[] = [];
   const revoked: string[] = [];
   let leases = 6;
+  let nowMs = 0;
   const writes: Operation[] = [];
   const remainingLists = [...lists];
   const removals = Array.from({ length: removalsLastHour }, (_, at) => ({
@@ -92,7 +94,8 @@ function cluster({ lists = [three, two], removalsLastHour = 0, ...script }: Scri
       const takesLock = conditions.some(
         (condition) => 'leaseId' in condition && condition.leaseId === '0',
       );
-      if (!takesLock) writes.push(...success);
+      if (takesLock) nowMs += script.lockTakesMs ?? 0;
+      else writes.push(...success);
       const succeeded = takesLock || !lockIsLost;
       const found = takesLock ? [removals, [], [], script.size ? [record] : []] : [];
       return { succeeded, found: found as never, revision: '9' };
@@ -111,7 +114,7 @@ function cluster({ lists = [three, two], removalsLastHour = 0, ...script }: Scri
     policy,
     nodeName: 'a',
     clock: {
-      nowMs: () => 0,
+      nowMs: () => nowMs,
       // The pause between two checks ends immediately. Longer timers fire only when a test fires
       // them.
       setTimeout(run, ms) {
@@ -375,7 +378,7 @@ describe('a membership change', () => {
     endTimer(1_500);
     await vi.waitFor(() => expect(limits()).not.toEqual([first]));
     expect(limits()).toHaveLength(1);
-    expect(renewed).toEqual(['7', '7']);
+    expect(renewed).toEqual(['7']);
     go();
     expect(await outcome).toMatchObject({ kind: 'done' });
     expect(timers.size).toBe(0);
@@ -383,12 +386,22 @@ describe('a membership change', () => {
 
   test('changes nothing if the lease has expired by the time the lock is held', async () => {
     const renewLease = () => Promise.reject(new EtcdError('not-found', 'the lease has ended'));
-    const { deps, asked } = cluster({ renewLease });
+    const { deps, asked } = cluster({ renewLease, lockTakesMs: 11_000 });
     expect(await changeMembership(removalOfGone, deps)).toMatchObject({
       kind: 'failed',
       fault: { code: 'not-found' },
     });
     expect(asked).toEqual([]);
+  });
+
+  test('the time limit counts from the request for the lock, not from the answer', async () => {
+    const { memberList, looked, go } = slowMemberList();
+    const { deps, endTimer } = cluster({ memberList, lockTakesMs: 1_200 });
+    const outcome = changeMembership(removalOfGone, deps);
+    await looked;
+    endTimer(lockedWorkLimitMs - 1_200);
+    go();
+    expect(await outcome).toMatchObject({ kind: 'failed', fault: { code: 'deadline' } });
   });
 
   test('a change that the member list does not show has failed', async () => {

@@ -424,6 +424,25 @@ describe('three members', () => {
     expect((await depsOf().endpoint.memberList()).members).toHaveLength(3);
   });
 
+  test('a follower makes a change while the leader is listed at its old address', async () => {
+    cluster = await startEtcdCluster(3, stableLeader);
+    const leader = await findMemberByRole('leader');
+    const follower = await findMemberByRole('follower');
+    const memberId = await memberIdOf(leader);
+    const endpoint = endpoints.at(follower.clientUrl);
+    // The follower forwards lease renewals to this address, so they time out.
+    await endpoint.setPeerUrls(memberId, ['http://127.0.0.1:1']);
+    const peers = () => cluster.members.filter((one) => one !== leader).map((one) => peerOf(one));
+    const move = { kind: 'move', memberId, peerUrl: leader.peerUrl, isUnheard: false } as const;
+    const isMoved = async () => {
+      const outcome = await changeMembership(move, depsOf({ endpoint, peers }));
+      if (outcome.kind !== 'done') throw new Error(JSON.stringify(outcome));
+      return true;
+    };
+    await waitUntil(isMoved, { what: 'the address is updated', withinMs: 20_000 });
+    expect(await memberIdOf(leader)).toBe(memberId);
+  });
+
   test('concurrent changes through different endpoints are applied one at a time', async () => {
     cluster = await startEtcdCluster(3, stableLeader);
     await waitUntilReconfigurable();
