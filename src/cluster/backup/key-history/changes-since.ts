@@ -43,6 +43,9 @@ export async function* changesSince(
   const requester = backup.requester(seeker);
   const { contents } = backup;
   const after = Math.max(start.record.revision, since.kind === 'revision' ? since.revision : 0);
+  // The log before a snapshot of the same second may have only earlier changes. Without its key,
+  // it counts as a gap and not as an error.
+  const keyNeededAfter = snapshots.find((entry) => isBefore(entry, since))?.record.revision ?? 0;
   const sinceMs = since.kind === 'time' ? since.timeMs : -Infinity;
   for (const step of changesAfter(after, history, contents, requester)) {
     if (until !== undefined && ('kind' in step ? step.from : step.first) > until) return;
@@ -54,7 +57,7 @@ export async function* changesSince(
             .get(entry.id)
             ?.listed.some(({ first, last }) => first <= step.to && last >= step.from),
       );
-      if (missingKeyEntry !== undefined) throw missingKeyError(missingKeyEntry);
+      if (missingKeyEntry && step.to > keyNeededAfter) throw missingKeyError(missingKeyEntry);
       yield step;
       continue;
     }

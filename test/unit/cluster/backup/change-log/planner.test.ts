@@ -337,6 +337,24 @@ test('the log shows the changes between a time and a snapshot from the same seco
   expect(steps).toMatchObject([{ change: { revision: 11 } }]);
 });
 
+test('the log since the time of a snapshot does not need the key of the previous one', async () => {
+  const store = new BackupFixture();
+  await store.log(store.snapshot(10, { encryptionKeyId: 'lost' }), 20);
+  await store.log(store.snapshot(20, { takenAtMs: second(20) }), 21);
+  const backup = await store.reader();
+  const [history] = historiesOfLineage(backup.listing.entries, 'oak');
+  const stepsSince = async (since: PointInTime) => {
+    const steps = [];
+    for await (const step of changesSince(since, history, { backup, seeker })) steps.push(step);
+    return steps;
+  };
+  expect(await stepsSince(time(20))).toMatchObject([
+    { kind: 'gap', from: 11, to: 20 },
+    { change: { revision: 21 } },
+  ]);
+  await expect(stepsSince(time(19))).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_KEY' });
+});
+
 test('S29: a backup with a gap does not count as complete at a shutdown', async () => {
   const store = new BackupFixture();
   const only = store.snapshot(10);
