@@ -280,16 +280,13 @@ function rivalClusterWait(snapshot: NodeSnapshot): WaitReport | null {
 }
 
 /** Explains what an operator must fix before this node or its etcd can continue. */
-export function stuck({
-  context: { lastExit, fault },
-  hasTag,
-  ...snapshot
-}: NodeSnapshot): WaitReport | null {
-  if (!hasTag('waitsForOperator')) return null;
+export function stuck(snapshot: NodeSnapshot): WaitReport | null {
+  const { lastExit, fault } = snapshot.context;
   if (snapshot.matches('awaitingDisk')) {
     const repair = takeAction('repair-disk', 'Make the disk writable. e2d retries automatically.');
     return { rule: null, sentence: fault?.message ?? 'a disk cannot be used', ...advise(repair) };
   }
+  if (!snapshot.matches({ active: { running: { etcd: 'obstructed' } } })) return null;
   return {
     rule: null,
     sentence: lastExit?.sentence ?? 'etcd cannot start',

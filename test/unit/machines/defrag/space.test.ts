@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { SpaceOutcome } from '../../../../machines/defrag/outcomes.ts';
 import type { Peer } from '../../../../machines/facts.ts';
-import { waitingFor } from '../../../../src/node/reports/waiting-for.ts';
+import { stuck, waitingFor } from '../../../../src/node/reports/waiting-for.ts';
 import { member, peer, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
 
@@ -41,6 +41,8 @@ test('a database full of live data waits for an operator', () => {
   expect(run.snapshot.hasTag('waitsForOperator')).toBe(true);
   // A probe that started before the alarm does not change the reason.
   expect(waitingFor(run.send(probed()).snapshot)?.sentence).toContain('its database is full');
+  // etcd is running, so no other report may say that it cannot start.
+  expect(stuck(run.snapshot)).toBeNull();
 });
 
 test.each([
