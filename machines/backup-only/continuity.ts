@@ -1,5 +1,10 @@
 import type { Segment } from '../backup/change-log-segments.ts';
-import { type E2dEntry, isBehind, type LogPosition } from '../backup/snapshot-order.ts';
+import {
+  type E2dEntry,
+  isBehind,
+  isScheduled,
+  type LogPosition,
+} from '../backup/snapshot-order.ts';
 import type { ClusterId, MemberStatus } from '../facts.ts';
 
 /** etcd's hash of all keys up to a revision. It also depends on the last compaction. */
@@ -111,7 +116,7 @@ export function judgeContinuity<Log extends ListedLog>(
     return judged(disproved(`etcd has different keys at revision ${known.revision}`));
   }
   // An operator can request any number of snapshots alongside one change log.
-  const oldest = snapshots.filter(({ record }) => record.trigger !== 'request')[maxLogs - 1];
+  const oldest = snapshots.filter(isScheduled)[maxLogs - 1];
   const recent = snapshots.slice(0, oldest && snapshots.indexOf(oldest) + 1);
   const proved = judgeLogs(recent, known.revision, facts);
   if (typeof proved !== 'number') return proved;

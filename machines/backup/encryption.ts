@@ -1,5 +1,5 @@
 import type { SnapshotEntry, UnknownSnapshot } from './snapshot-entry.ts';
-import { type E2dEntry, snapshotsByLineage, takenAtMs } from './snapshot-order.ts';
+import { type E2dEntry, isScheduled, snapshotsByLineage, takenAtMs } from './snapshot-order.ts';
 import { mayBeNewer } from './stored-lineage.ts';
 
 /** What a listing shows about the encryption of a backup store's newest backups. */
@@ -42,8 +42,7 @@ export function newestBackups(
 function headOf(newestFirst: readonly E2dEntry[]): readonly E2dEntry[] {
   const [first] = newestFirst;
   if (first === undefined) return [];
-  // A requested snapshot starts no change log, so the earlier one is still being written.
-  const logBase = newestFirst.find(({ record }) => record.trigger !== 'request');
+  const logBase = newestFirst.find(isScheduled);
   if (first.record.encryptionKeyId === null && logBase?.record.encryptionKeyId) return [logBase];
   return [newestFirst.find(({ record }) => record.encryptsAfter === first.id) ?? first];
 }

@@ -4,7 +4,7 @@ import { newestIn, runsOf } from './planner/runs.ts';
 import { boundsAt } from './planner/time.ts';
 import type { ChangeLog, SegmentRange, StoreContents } from './planner/types.ts';
 import { haveSameUsers, planFor, type View } from './planner/view.ts';
-import { type E2dEntry, latestHistory, takenAtMs } from './snapshot-order.ts';
+import { type E2dEntry, isScheduled, latestHistory, takenAtMs } from './snapshot-order.ts';
 
 export interface WindowRequest extends Pick<StoreContents, 'logs' | 'times'> {
   /** Newest first. */
@@ -76,8 +76,6 @@ export function windowNeeds(request: WindowRequest): WindowNeeds {
   }
   return { withLog, alone, unread };
 }
-
-const isScheduled = ({ record }: E2dEntry): boolean => record.trigger !== 'request';
 
 /** A change log does not end at the next snapshot. Requested snapshots are taken alongside it. */
 function continuesAfter(log: ChangeLog, snapshot: E2dEntry): boolean {

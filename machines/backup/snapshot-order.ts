@@ -14,6 +14,11 @@ export function isE2dEntry(entry: SnapshotEntry): entry is E2dEntry {
   return entry.kind === 'e2d';
 }
 
+/** A requested snapshot starts no change log, so the log of the previous one continues. */
+export function isScheduled({ record }: E2dEntry): boolean {
+  return record.trigger !== 'request';
+}
+
 export function takenAtMs(entry: SnapshotEntry): number {
   return Date.parse(entry.takenAt);
 }
