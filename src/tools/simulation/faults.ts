@@ -7,7 +7,7 @@ import type { DrawnFault } from './drawn-fault.ts';
 import { replaceImage } from './images/replace-image.ts';
 import { combineCleanups, noop, targetMachine } from './injection.ts';
 import type { Links } from './links.ts';
-import { hasRunningNeighbour } from './neighbour.ts';
+import { runningNeighbourSizes } from './neighbour.ts';
 import { neighbourFaults, neighbourKinds } from './neighbour-faults.ts';
 import { persistentFaultKinds, persistentFaults } from './persistent-faults.ts';
 import { recoveryFaults, recoveryKinds } from './recovery-faults.ts';
@@ -206,7 +206,7 @@ const injections: Readonly<Record<FaultKind, Inject>> = {
     const machine = targetMachine(world, fault);
     const size = world.machines.length === 3 ? 5 : 3;
     // Only its size tells a neighbour from this cluster, so a new node would rightly join it.
-    if (hasRunningNeighbour(world, size)) return null;
+    if (runningNeighbourSizes(world).includes(size)) return null;
     machine.wrongSize = size;
     machine.killE2d();
     return () => {

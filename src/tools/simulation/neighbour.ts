@@ -46,12 +46,11 @@ export function occupyPort(world: World, machine: SimulatedMachine): () => void 
   return () => etcd.kill();
 }
 
-export function hasRunningNeighbour({ neighbourRecords, etcd }: World, size: number): boolean {
-  return [...neighbourRecords].some(
-    ([id, record]) =>
-      (JSON.parse(record) as { readonly requiredSize: number }).requiredSize === size &&
-      (etcd.clusters().get(id)?.processes.length ?? 0) > 0,
-  );
+/** Returns the size of each unrelated cluster that runs e2d and shares the gossip. */
+export function runningNeighbourSizes({ neighbourRecords, etcd }: World): readonly number[] {
+  return [...neighbourRecords]
+    .filter(([id]) => (etcd.clusters().get(id)?.processes.length ?? 0) > 0)
+    .map(([, record]) => (JSON.parse(record) as { readonly requiredSize: number }).requiredSize);
 }
 
 /**

@@ -11,6 +11,7 @@ import {
   servingMachines,
   votersOf,
 } from '../health.ts';
+import { runningNeighbourSizes } from '../neighbour.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
 import { notableStates } from '../state-text.ts';
 import { statusOf } from '../status-of.ts';
@@ -247,13 +248,12 @@ export function canRestore(world: World, copies: readonly ClusterId[] = []): boo
  * permanently down, or gossip shows a running cluster.
  */
 function isBootstrapBlocked(world: World): boolean {
-  const { clusterIds, store, machines, neighbourRecords, etcd } = world;
-  const isRunning = (id: ClusterId) => (etcd.clusters().get(id)?.processes.length ?? 0) > 0;
+  const { clusterIds, store, machines } = world;
   return (
     clusterIds.length === 0 &&
     ((store !== null && store.entries.length > 0) ||
       expectedMachines(world).length < machines.length ||
-      [...neighbourRecords.keys()].some(isRunning))
+      runningNeighbourSizes(world).length > 0)
   );
 }
 
