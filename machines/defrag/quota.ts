@@ -40,8 +40,8 @@ export function liveDataFillsQuota(snapshot: {
   matches(state: StateValue): boolean;
 }): boolean {
   const { context } = snapshot;
-  const isIn = (space: 'full' | 'freeing') => snapshot.matches({ active: { running: { space } } });
-  if (context.space?.kind !== 'full') return false;
-  // The latest probe may have failed, or be older than the alarm.
-  return isIn('full') || (isIn('freeing') && writesAreRefused(context));
+  const isHandledHere = (['full', 'freeing'] as const).some((space) =>
+    snapshot.matches({ active: { running: { space } } }),
+  );
+  return isHandledHere && context.space?.kind === 'full' && writesAreRefused(context);
 }

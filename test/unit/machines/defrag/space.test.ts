@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { SpaceOutcome } from '../../../../machines/defrag/outcomes.ts';
 import type { Peer } from '../../../../machines/facts.ts';
-import { stuck, waitingFor } from '../../../../src/node/reports/waiting-for.ts';
+import { waitingFor } from '../../../../src/node/reports/waiting-for.ts';
 import { member, peer, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
 
@@ -39,10 +39,9 @@ test('a database full of live data waits for an operator', () => {
   const run = fullRun().done('freeSpace', full);
   expect(run.state).toContain('space.full');
   expect(run.snapshot.hasTag('waitsForOperator')).toBe(true);
-  // A probe that started before the alarm does not change the reason.
-  expect(waitingFor(run.send(probed()).snapshot)?.sentence).toContain('its database is full');
-  // etcd is running, so no other report may say that it cannot start.
-  expect(stuck(run.snapshot)).toBeNull();
+  expect(waitingFor(run.snapshot)?.sentence).toContain('its database is full');
+  // Without the alarm, status says neither that etcd rejects writes nor that it cannot start.
+  expect(waitingFor(run.send(probed()).snapshot)).toBeNull();
 });
 
 test.each([
