@@ -15,7 +15,10 @@ import { isRoutine } from '../../adapters/kubernetes/resources.ts';
 import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { refusalToError } from '../../cluster/backup/change-log/follow-plan.ts';
-import { changesSince } from '../../cluster/backup/key-history/changes-since.ts';
+import {
+  changesSince,
+  type UnreadChanges,
+} from '../../cluster/backup/key-history/changes-since.ts';
 import { keyNamed } from '../../cluster/backup/key-history/key-names.ts';
 import { type KeySelection, latin1Of } from '../../cluster/backup/key-history/key-selection.ts';
 import { pointName } from '../../cluster/restore-keys/request.ts';
@@ -59,7 +62,7 @@ export async function run(invocation: Invocation): Promise<number> {
       if (step.kind !== 'change') {
         diffs?.forget();
         if (step.kind === 'return') printRestore(step.gap, backupHistory, invocation);
-        else terminal.err(`Warning: the change log lacks ${revisions(step.from, step.to)}.\n`);
+        else terminal.err(`Warning: ${describeUnread(step)}\n`);
         continue;
       }
       const matching = step.change.events.filter(({ key }) => selector.matches(latin1Of(key)));
@@ -94,6 +97,14 @@ async function readLogFilter(invocation: Invocation): Promise<Selector> {
 function isRoutineKey(key: string, root: string): boolean {
   if (isReserved(key) || key === compactionKey) return true;
   return isRoutine(parseObjectKey(key, root)?.resource ?? '');
+}
+
+function describeUnread({ from, to, missingKeyId }: UnreadChanges): string {
+  if (!missingKeyId) return `the change log lacks ${revisions(from, to)}.`;
+  return (
+    'changes in the second of --since may be missing, because they are encrypted with key ' +
+    `${missingKeyId}. To include them, pass that key with --snapshot-decryption-key-file.`
+  );
 }
 
 function printRestore(gap: TimelineGap, history: BackupHistory, invocation: Invocation): void {

@@ -15,7 +15,10 @@ import type { LookupHints } from '../change-log/segments/key-index.ts';
 import type { BackupReader, RestoreRequester } from '../listing/backup-reader.ts';
 import { allKeys, type KeySelection } from './key-selection.ts';
 
-type Step = { readonly kind: 'change'; readonly change: StoredRevision } | Gap;
+/** With `missingKeyId`, the changes are stored but cannot be decrypted. */
+export type UnreadChanges = Gap & { readonly missingKeyId?: string | null };
+
+type Step = { readonly kind: 'change'; readonly change: StoredRevision } | UnreadChanges;
 
 interface ChangeFilter extends Pick<LookupHints, 'isDeletionsOnly'> {
   readonly selection?: KeySelection;
@@ -58,7 +61,9 @@ export async function* changesSince(
             ?.listed.some(({ first, last }) => first <= step.to && last >= step.from),
       );
       if (missingKeyEntry && step.to > keyNeededAfter) throw missingKeyError(missingKeyEntry);
-      yield step;
+      yield missingKeyEntry
+        ? { ...step, missingKeyId: missingKeyEntry.record.encryptionKeyId }
+        : step;
       continue;
     }
     // A segment's name has whole seconds.

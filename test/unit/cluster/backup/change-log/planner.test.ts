@@ -349,7 +349,7 @@ test('the log since the time of a snapshot does not need the key of the previous
     return steps;
   };
   expect(await stepsSince(time(20))).toMatchObject([
-    { kind: 'gap', from: 11, to: 20 },
+    { kind: 'gap', from: 11, to: 20, missingKeyId: 'lost' },
     { change: { revision: 21 } },
   ]);
   await expect(stepsSince(time(19))).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_KEY' });
