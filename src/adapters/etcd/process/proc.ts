@@ -15,7 +15,10 @@ export interface ProcessStat {
   readonly state: string;
 }
 
-/** Reads the state of a process or thread. Null if it does not exist or is a zombie. */
+/**
+ * Reads the state of a process or thread. Null once all threads of the process have exited. The
+ * main thread can be a zombie while another one still keeps the ports and files open.
+ */
 export async function readProcessStat(pid: number): Promise<ProcessStat | null> {
   let stat: string;
   try {
@@ -28,7 +31,8 @@ export async function readProcessStat(pid: number): Promise<ProcessStat | null> 
   // The name in parentheses may contain spaces and parentheses. The state is the field after it.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const [state, startTime] = [fields[0], fields[19]];
-  if (state === undefined || startTime === undefined || state === 'Z' || state === 'X') return null;
+  const hasExited = (state === 'Z' || state === 'X') && Number(fields[17]) <= 1;
+  if (state === undefined || startTime === undefined || hasExited) return null;
   return { startTime, state };
 }
 

@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
+import { readProcessStat } from '../../../../src/adapters/etcd/process/proc.ts';
 import { isRunning, signal } from '../../../../src/tools/playground/processes.ts';
 
 /** The kernel needs a moment to free this much memory, and closes the socket only afterwards. */
@@ -10,9 +11,12 @@ const server = `
   require('node:net').createServer().listen('\\0' + process.argv[1], () => console.log('ready'));
 `;
 
-test('a killed process counts as running until its last thread has closed its sockets', async () => {
+test.each([
+  ['isRunning', isRunning],
+  ['readProcessStat', async (pid: number) => (await readProcessStat(pid)) !== null],
+])('%s sees a killed process until its last thread has closed its sockets', async (of, isSeen) => {
   for (let round = 0; round < 5; round += 1) {
-    const name = `e2d-test-${process.pid}-${round}`;
+    const name = `e2d-test-${process.pid}-${of}-${round}`;
     const child = spawn(process.execPath, ['--eval', server, name]);
     onTestFinished(() => void child.kill('SIGKILL'));
     await once(child.stdout, 'data');
@@ -21,7 +25,7 @@ test('a killed process counts as running until its last thread has closed its so
     signal(child.pid!, 'SIGKILL');
     // Any pause in this loop would hide the moment in which only the main thread has exited.
     const deadlineMs = performance.now() + 30_000;
-    while (isRunning(child.pid!) && performance.now() < deadlineMs);
+    while (await isSeen(child.pid!)) expect(performance.now()).toBeLessThan(deadlineMs);
     expect(isListening()).toBe(false);
   }
 });
