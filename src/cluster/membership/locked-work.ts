@@ -186,10 +186,13 @@ async function whileHeld<T>(
       () => renewRetryMs,
     );
   };
-  const wasSlow = clock.nowMs() - requestedAtMs > lockedWorkLimitMs / 2;
-  if (wasSlow || leaseId === null) await renew();
-  else startLimitAt(requestedAtMs);
-  const renewals = startPolling(renewAgain, { clock, firstAfterMs: renewEveryMs });
+  // A lock without a lease cannot expire, so the time to take it does not count.
+  const usedMs = leaseId === null ? 0 : clock.nowMs() - requestedAtMs;
+  const wasSlow = usedMs > lockedWorkLimitMs / 2;
+  if (wasSlow) await renew();
+  else startLimitAt(clock.nowMs() - usedMs);
+  const firstAfterMs = wasSlow ? renewEveryMs : Math.max(0, renewEveryMs - usedMs);
+  const renewals = startPolling(renewAgain, { clock, firstAfterMs });
   try {
     return await work(locked);
   } finally {

@@ -394,12 +394,13 @@ describe('a membership change', () => {
     expect(asked).toEqual([]);
   });
 
-  test('the time limit counts from the request for the lock, not from the answer', async () => {
+  test('the time limit and the first renewal count from the request for the lock', async () => {
     const { memberList, looked, go } = slowMemberList();
-    const { deps, endTimer } = cluster({ memberList, lockTakesMs: 1_200 });
+    const { deps, timers, endTimer } = cluster({ memberList, lockTakesMs: 200 });
     const outcome = changeMembership(removalOfGone, deps);
     await looked;
-    endTimer(lockedWorkLimitMs - 1_200);
+    expect([...timers.values()].map(({ ms }) => ms)).toEqual([7_800, 1_300]);
+    endTimer(lockedWorkLimitMs - 200);
     go();
     expect(await outcome).toMatchObject({ kind: 'failed', fault: { code: 'deadline' } });
   });

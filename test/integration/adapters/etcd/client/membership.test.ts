@@ -440,7 +440,8 @@ describe('three members', () => {
       return true;
     };
     await waitUntil(isMoved, { what: 'the address is updated', withinMs: 20_000 });
-    expect(await memberIdOf(leader)).toBe(memberId);
+    const { members } = await endpoint.memberList();
+    expect(members.find(({ id }) => id === memberId)?.peerUrls).toEqual([leader.peerUrl]);
   });
 
   test('concurrent changes through different endpoints are applied one at a time', async () => {
