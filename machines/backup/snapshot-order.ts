@@ -14,7 +14,7 @@ export function isE2dEntry(entry: SnapshotEntry): entry is E2dEntry {
   return entry.kind === 'e2d';
 }
 
-/** A requested snapshot starts no change log, so the log of the previous one continues. */
+/** Only a scheduled snapshot starts a change log. That log continues past requested ones. */
 export function isScheduled({ record }: E2dEntry): boolean {
   return record.trigger !== 'request';
 }

@@ -182,7 +182,8 @@ function lacksThirdNode(world: World, serving: readonly SimulatedMachine[]): boo
 
 /**
  * Tells whether a quorum needs a voter whose etcd has exited while its e2d is permanently down.
- * Only an operator can start that etcd, and the repair afterwards checks that status says so (S28).
+ * Lost machines count as down too, but are no excuse on their own. Only an operator can start that
+ * etcd, and the repair afterwards checks that status says so (S28).
  */
 function quorumNeedsStoppedE2d(world: World): boolean {
   const clusterId = world.clusterIds.at(-1);
