@@ -89,7 +89,7 @@ async function applyChange(change: MembershipChange, work: LockedWork): Promise<
   const evidence = {
     ...observed.evidence,
     ...(await checkTermination(change, observed.evidence, work)),
-    ...(await recentDiskLosses(change, work)),
+    ...(await recentDiskLosses(change, leader, work)),
   };
   const refusal =
     refuseChange(change, evidence, work.deps.policy) ??
@@ -158,6 +158,7 @@ async function checkTermination(
 /** S14: looks up how often a member lost its disk in the last hour, and when it last did. */
 async function recentDiskLosses(
   change: MembershipChange,
+  leader: Observed['leader'],
   { deps, lock, bounds }: LockedWork,
 ): Promise<Pick<ClusterEvidence, 'recentDiskLosses'>> {
   if (change.kind !== 'remove' || change.ground.kind !== 'sameAddress') return {};
@@ -167,7 +168,8 @@ async function recentDiskLosses(
   );
   const last = earlierLosses.at(-1);
   if (last === undefined) return {};
-  const remainingSeconds = await deps.endpoint.timeToLive(last.leaseId, bounds);
+  // A follower would forward this to the leader's listed peer URL, which may be an old one.
+  const remainingSeconds = await (leader ?? deps.endpoint).timeToLive(last.leaseId, bounds);
   const sinceMs = (hourSeconds - (remainingSeconds ?? 0)) * 1_000;
   return {
     recentDiskLosses: { memberIds: earlierLosses.map(({ memberId }) => memberId), sinceMs },

@@ -33,6 +33,7 @@ interface Script {
   /** The successive results of the member list call. The last one repeats. */
   readonly lists?: readonly MemberList[];
   readonly removalsLastHour?: number;
+  readonly removedBecause?: object;
   readonly lockIsLost?: boolean;
   readonly lockTakesMs?: number;
   /** The sizes in the cluster record. If absent, there is no record. */
@@ -60,7 +61,7 @@ function cluster({ lists = [three, two], removalsLastHour = 0, ...script }: Scri
   const remainingLists = [...lists];
   const removals = Array.from({ length: removalsLastHour }, (_, at) => ({
     key: removalKey(`m${at}`),
-    value: '{}',
+    value: JSON.stringify(script.removedBecause ?? {}),
     leaseId: '5',
   }));
   const endpoint = scriptedEndpoint(clientUrlOf('a'), {
@@ -433,6 +434,21 @@ describe('a membership change', () => {
     );
     expect(outcome).toMatchObject({ kind: 'done' });
     expect(promoted).toEqual(['mc at b']);
+  });
+
+  test('the leader itself is asked when a disk was last lost', async () => {
+    const peerUrl = peerUrlOf('c');
+    const ground = { kind: 'sameAddress', peerUrl } as const;
+    const { deps } = cluster({ removalsLastHour: 1, removedBecause: ground });
+    const asked: string[] = [];
+    const endpointOf = (name: string) =>
+      scriptedEndpoint(clientUrlOf(name), {
+        status: async () => ({ ...status(name, { leaderId: 'mb' }), alarms: [] }),
+        timeToLive: async () => asked.push(name),
+      });
+    const endpoints = scriptedPool(endpointOf('a'), endpointOf('b'));
+    await changeMembership({ kind: 'remove', memberId: 'mc', ground }, { ...deps, endpoints });
+    expect(asked).toEqual(['b']);
   });
 
   test('a list of another cluster confirms nothing', async () => {
