@@ -52,14 +52,20 @@ function ownFallback(context: SettingsView): Fallback | null {
  * etcd rejected those or the new version still has to be downloaded.
  */
 function ownSettings(context: SettingsView): EtcdSettings {
-  const { identity, fetchedEtcd, etcdVersion } = context;
+  const { identity } = context;
   const { wantedSettings, ...withoutRequest } = identity;
-  const hasBinary =
+  const isDue = hasBinaryForLaunch(context) && !waitsForDowngrade(context);
+  return nextSettings(refusesSettings(context) || !isDue ? withoutRequest : identity);
+}
+
+/** `etcdVersion` is the version that e2d found at its start, which may not be the running one. */
+function hasBinaryForLaunch(context: SettingsView): boolean {
+  const { fetchedEtcd, etcdVersion } = context;
+  return (
     !versionChanges(context) ||
     fetchedEtcd === requestedVersion(context) ||
-    !lacksBinary(etcdVersion || undefined, context);
-  const isDue = hasBinary && !waitsForDowngrade(context);
-  return nextSettings(refusesSettings(context) || !isDue ? withoutRequest : identity);
+    !lacksBinary(etcdVersion || undefined, context)
+  );
 }
 
 /** An earlier minor version is requested, so etcd must downgrade its data first (S23). */
@@ -168,10 +174,15 @@ function lacksBinary(running: string | undefined, context: SettingsView): boolea
   return versionChanges(context) || running === undefined || minorOf(running) !== minorOf(version);
 }
 
-/** Another etcd version is requested, and this node does not have its binaries yet. */
+/**
+ * Another etcd version is requested, and this node has not fetched its binaries yet. A member that
+ * joined during the upgrade may already run that version. It still has to fetch it, or its restart
+ * would use the previous settings again.
+ */
 function etcdIsMissing(context: SettingsView): boolean {
-  const isFetched = context.fetchedEtcd === requestedVersion(context);
-  return !isFetched && lacksBinary(ownStatus(context)?.version, context);
+  if (context.fetchedEtcd === requestedVersion(context)) return false;
+  if (lacksBinary(ownStatus(context)?.version, context)) return true;
+  return !hasBinaryForLaunch(context) && context.startedWith !== requestedSettingsHash(context);
 }
 
 /**

@@ -203,6 +203,12 @@ describe('S25: cluster-wide etcd settings', () => {
     expect(run.input('launchEtcd').launch.settings).toMatchObject({ version: '3.6.14' });
   });
 
+  test('are fetched by a member that joined with the new version, before it restarts', () => {
+    const run = observePeers(settledVoter(settings('a')), { etcdFetched: '3.6.15' });
+    run.send(probed({ status: status('a', { version: '3.6.15' }) }));
+    expect(request(run, { wantedSettings: upgrade }).running).toContain('fetchEtcd');
+  });
+
   test('are applied with another patch version if the recorded one is not installed', () => {
     const settings = { flags: {}, version: '3.6.13' };
     const run = leader({ settingsMark: '0' }, { settings });
