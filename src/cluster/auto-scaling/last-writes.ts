@@ -12,7 +12,10 @@ export type LastWritesHost = FinishingHost & Pick<DiskHost, 'inspectData'>;
  * missing. A stop continues when the backup store fails, but a termination deletes the disk.
  */
 export async function requireBackedUp(
-  resources: Pick<NodeResources<LastWritesHost>, 'host' | 'etcd' | 'endpoints' | 'clock'>,
+  resources: Pick<
+    NodeResources<LastWritesHost>,
+    'host' | 'etcd' | 'endpoints' | 'clock' | 'ownPlace'
+  >,
   signal: AbortSignal,
 ): Promise<void> {
   const { host } = resources;

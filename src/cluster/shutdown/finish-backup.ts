@@ -17,7 +17,10 @@ export type FinishingHost = HasShutdownHost &
     readonly snapshots: Pick<SnapshotManager, 'storeChanges'> | null;
   };
 
-type Resources = Pick<NodeResources<FinishingHost>, 'host' | 'etcd' | 'endpoints' | 'clock'>;
+type Resources = Pick<
+  NodeResources<FinishingHost>,
+  'host' | 'etcd' | 'endpoints' | 'clock' | 'ownPlace'
+>;
 type Request = NodeEffects['finishBackup']['input'];
 
 /** A backup store that does not answer must not hold up a stop or a rollback for long. */
@@ -99,7 +102,7 @@ async function continueLog(
     const listing = await (await host.open(signal)).catalogue.list({ signal });
     const first = firstSnapshotOf(
       await resources.host.readIdentity(),
-      { ...data, ...request },
+      { ...data, ...request, machine: resources.ownPlace?.()?.machine },
       listing,
     );
     if (first === null) return { problem: 'The backup store has no snapshot of this cluster.' };

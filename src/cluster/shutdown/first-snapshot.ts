@@ -10,7 +10,11 @@ import type { FirstSnapshot } from './host.ts';
  */
 export function firstSnapshotOf(
   identity: Identity | null,
-  data: { readonly lineage: string; readonly clusterId: ClusterId },
+  data: {
+    readonly lineage: string;
+    readonly clusterId: ClusterId;
+    readonly machine?: string | undefined;
+  },
   { entries, unknown }: Pick<Listing, 'entries' | 'unknown'>,
 ): FirstSnapshot | null {
   if (identity?.lineage !== data.lineage || identity.clusterId !== data.clusterId) return null;
@@ -19,5 +23,6 @@ export function firstSnapshotOf(
   const earlier = [parent?.lineage, parent?.replaces, ...ancestors.map(({ lineage }) => lineage)];
   if ([...snapshotsByLineage(entries).keys()].some((one) => !earlier.includes(one))) return null;
   const flags = settings && { settings: { flags: settings.flags } };
-  return { lineage: data.lineage, parent, requiredSize, ...flags };
+  const machines = data.machine === undefined ? {} : { [identity.peerUrl]: data.machine };
+  return { lineage: data.lineage, parent, requiredSize, machines, ...flags };
 }

@@ -18,7 +18,10 @@ export interface StoppedData extends Omit<StopReport, 'acknowledgedRevision'> {
 export type FirstSnapshot = Pick<
   SnapshotRecord,
   'lineage' | 'parent' | 'requiredSize' | 'settings'
->;
+> & {
+  /** Cloud machine IDs by peer URL, so that new machines can ask whether these are gone (S2). */
+  readonly machines?: Readonly<Record<string, string>>;
+};
 
 /** The newest snapshot of a lineage, or the description of its first. */
 export type SnapshotBase = E2dEntry | FirstSnapshot;

@@ -51,7 +51,7 @@ export async function saveStoppedDatabase(
       retention: snapshots.config.retention,
       trigger: newest === null && parent !== null ? 'after-restore' : 'interval',
       // Each member keeps the machine id that the newest snapshot has for it.
-      machines: {},
+      machines: 'record' in base ? {} : (base.machines ?? {}),
     },
     // Compare only with this snapshot. A later one from another member does not mean a rollback.
     past: { newest, isInDoubt: false },
