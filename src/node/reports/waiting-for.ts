@@ -53,12 +53,16 @@ function waitBeforeQuorum(snapshot: NodeSnapshot): WaitReport | null {
   );
 }
 
-function decisionWait({ context: { decision }, hasTag }: NodeSnapshot): WaitReport | null {
+function decisionWait({ context, hasTag }: NodeSnapshot): WaitReport | null {
+  const { decision, fault } = context;
   if (!hasTag('deciding') || decision === null || decision.kind === 'act') return null;
   const { rule, reason: message } = decision;
   if (decision.kind === 'refuse') return { rule, sentence: message, command: null };
   const { command = null, remedies } = decision;
-  return { rule, sentence: message, command, ...(remedies && { remedies }) };
+  // Between two attempts of a failed restore, the remedies must still name its restore points.
+  const isRetrying = fault !== null && message.endsWith(fault.message);
+  const ofRestore = isRetrying && isBackupDamage(fault.code) ? backupRemedies(context) : {};
+  return { rule, sentence: message, command, ...(remedies && { remedies }), ...ofRestore };
 }
 
 function bootstrapPlanWait({ context }: NodeSnapshot): WaitReport | null {

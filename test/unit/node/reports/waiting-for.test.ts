@@ -62,6 +62,11 @@ describe('a waiting node reports the reason and the rule', () => {
     const damaged = lost('b').fails('chooseSnapshot', 'E2D_SNAPSHOT_CORRUPT');
     expect(waitingFor(damaged.snapshot)).toMatchObject({ remedies });
     expect(waitingFor(again.snapshot)).toMatchObject({ remedies });
+    // They stay while the backup store is read again for the next attempt.
+    expect(waitingFor(damaged.elapse('restoreRetry').snapshot)).toMatchObject({
+      rule: 'S1',
+      remedies,
+    });
   });
 
   test('for a failed membership change', () => {
