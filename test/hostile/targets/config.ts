@@ -1,3 +1,4 @@
+import { parse } from 'yaml';
 import type { HostEnvironment } from '../../../src/base/config/host-environment.ts';
 import { loadConfig } from '../../../src/base/config/load-config.ts';
 import { optionNames, options, variableOf } from '../../../src/base/config/options.ts';
@@ -67,7 +68,15 @@ async function load(
   const line = readArguments(args, { ...options, ...commonFlags });
   const config = await loadConfig(line, environment(text, env));
   const redacted = JSON.stringify(redactedConfig(config));
-  if (redacted.includes(secret)) throw new Error('a secret is shown');
+  if (redacted.includes(secret) && !isInOtherOption(text)) throw new Error('a secret is shown');
+}
+
+/** A mutation can move the secret into the value of an option that is rightly shown. */
+function isInOtherOption(text: string): boolean {
+  return Object.entries(parse(text) ?? {}).some(
+    ([name, value]) =>
+      !secretOptions.some((one) => one === name) && JSON.stringify(value).includes(secret),
+  );
 }
 
 const files: Target = {
