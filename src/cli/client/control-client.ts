@@ -6,6 +6,7 @@ import { systemClock } from '../../base/clock/clock.ts';
 import { defaultControlPort } from '../../base/config/control-config.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { howToStart } from '../../base/errors/how-to-start.ts';
+import { truncateText } from '../../base/errors/sanitize.ts';
 import type { LaunchPlan } from '../../cluster/local-member/host.ts';
 import type { RestoreReceipt } from '../../cluster/restore/receipt.ts';
 import { toWireRequest } from '../../node/admin-api/wire-request.ts';
@@ -287,14 +288,19 @@ function invalidResponseError(target: string, cause?: unknown): E2dError {
 /** The node's e2d is too old to have the requested method. */
 export class UnknownMethodError extends E2dError {}
 
+/** Far more than any message of e2d, and little enough for a terminal. */
+const maxErrorLength = 10_000;
+
 function refusedError(error: unknown): E2dError {
   const payload = typeof error === 'object' && error !== null ? error : {};
   const message =
     'message' in payload && typeof payload.message === 'string'
-      ? payload.message
+      ? truncateText(payload.message, maxErrorLength)
       : 'no reason given';
   const remedy =
-    'remedy' in payload && typeof payload.remedy === 'string' ? payload.remedy : undefined;
+    'remedy' in payload && typeof payload.remedy === 'string'
+      ? truncateText(payload.remedy, maxErrorLength)
+      : undefined;
   const remedyField = remedy === undefined ? {} : { remedy };
   const code = 'code' in payload ? payload.code : null;
   if (code === 'E2D_NOT_READY') return new E2dError(message, { code, ...remedyField });

@@ -72,6 +72,17 @@ test('reports a refusal with its remedy', async () => {
   });
 });
 
+test('shortens an oversized refusal', async () => {
+  const text = 'No.'.repeat(40_000);
+  const error = { error: { message: text, remedy: text } };
+  const path = await startFakeNode((socket) => socket.end(`${JSON.stringify(error)}\n`));
+  const shortened = `${text.slice(0, 10_000)}…`;
+  await expect(requestStatus(path)).rejects.toMatchObject({
+    message: `e2d refused the request: ${shortened}`,
+    remedy: shortened,
+  });
+});
+
 test('a node that answers slowly is not mistaken for a missing one', async () => {
   const result = statusReport(new ChartRun().snapshot, {
     processId: 1,
