@@ -68,15 +68,22 @@ async function load(
   const line = readArguments(args, { ...options, ...commonFlags });
   const config = await loadConfig(line, environment(text, env));
   const redacted = JSON.stringify(redactedConfig(config));
-  if (redacted.includes(secret) && !isInOtherOption(text)) throw new Error('a secret is shown');
+  if (!redacted.includes(secret)) return;
+  const cleaned = withoutSecretInOtherOptions(text);
+  if (cleaned === null) throw new Error('a secret is shown');
+  await load(args, env, cleaned);
 }
 
-/** A mutation can move the secret into the value of an option that is rightly shown. */
-function isInOtherOption(text: string): boolean {
-  return Object.entries(parse(text) ?? {}).some(
-    ([name, value]) =>
-      !secretOptions.some((one) => one === name) && JSON.stringify(value).includes(secret),
+/** A mutation can move the secret into an option that is rightly shown. Null if it has not. */
+function withoutSecretInOtherOptions(text: string): string | null {
+  const given = parse(text) ?? {};
+  const cleaned = Object.entries(given).map(([name, value]) =>
+    secretOptions.some((one) => one === name)
+      ? [name, value]
+      : [name, JSON.parse(JSON.stringify(value).replaceAll(secret, 'x'))],
   );
+  const cleanedText = JSON.stringify(Object.fromEntries(cleaned));
+  return cleanedText === JSON.stringify(given) ? null : cleanedText;
 }
 
 const files: Target = {
