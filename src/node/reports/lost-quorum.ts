@@ -8,7 +8,13 @@ import { localLineage } from '../../../machines/node/identities.ts';
 import { isListedAt, isSameAddress, quorumOf } from '../../../machines/quorum.ts';
 import { adviseOnDamage } from '../../../machines/recovery/damage-advice.ts';
 import { conditionOf } from '../../../machines/recovery/survivor.ts';
-import { type Advice, advise, runCommand, takeAction } from '../../../machines/remedy.ts';
+import {
+  type Advice,
+  advise,
+  type Remedy,
+  runCommand,
+  takeAction,
+} from '../../../machines/remedy.ts';
 import { refuseRestoreRequest } from '../../../machines/restore-requests/refuse-request.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { MemberReport, WaitReport } from '../../../machines/status-report.ts';
@@ -134,13 +140,14 @@ function noMajorityWait(context: NodeContext): WaitReport {
   const present = describeReachable(reachable);
   const shortage = `quorum is lost. It needs ${needed} of ${voters.length} voters, but ${present}`;
   if (voters.length - wiped.length < needed) {
+    const recovery = recoveryRemedy(context);
     return {
       rule: 'S10',
       sentence:
         `${shortage}. Quorum will not return automatically, because ` +
         `${namesOf(wiped)} came back without data`,
       command: null,
-      ...(mayRebuild(context) && advise(runCommand(['recover']))),
+      ...(recovery && advise(recovery)),
     };
   }
   const supervised = unreachable.filter((voter) => isSupervised(voter, context));
@@ -232,15 +239,27 @@ export function describeOtherNodes(context: NodeContext): string {
  * returning automatically. Otherwise null.
  */
 function recoveryAdvice(context: NodeContext, present: number, voters: number): Advice | null {
-  return present < quorumOf(voters) && mayRebuild(context)
+  const recovery = recoveryRemedy(context, 'Only if they are permanently lost');
+  return present < quorumOf(voters) && recovery
     ? advise(
         takeAction(
           'start-members',
           'Start the machines that are down, or fix the network to them.',
         ),
-        runCommand(['recover'], { when: 'Only if they are permanently lost' }),
+        recovery,
       )
     : null;
+}
+
+/** S28: a node that has agreed to a rollback cannot recover until that plan is called off. */
+function recoveryRemedy(context: NodeContext, when?: string): Remedy | null {
+  if (mayRebuild(context)) return runCommand(['recover'], when === undefined ? {} : { when });
+  const { lineage } = context.identity;
+  const callOff = { kind: 'callOff', snapshotId: null, lineage } as const;
+  if (refuseRestoreRequest(context, callOff) !== null) return null;
+  return runCommand(['restore', '--call-off'], {
+    when: 'If the node that requested a rollback is permanently lost, and before you can recover',
+  });
 }
 
 function mayRebuild(context: NodeContext): boolean {

@@ -23,7 +23,7 @@ import { splitWait } from './split.ts';
 export function waitingFor(snapshot: NodeSnapshot): WaitReport | null {
   return (
     waitBeforeQuorum(snapshot) ??
-    quorumWaitWithRemedy(snapshot) ??
+    quorumWait(snapshot) ??
     fullDatabaseWait(snapshot) ??
     etcdBackoffWait(snapshot) ??
     learnerWait(snapshot) ??
@@ -51,13 +51,6 @@ function waitBeforeQuorum(snapshot: NodeSnapshot): WaitReport | null {
     foreignEtcdWait(snapshot) ??
     splitWait(snapshot.context)
   );
-}
-
-/** S28: a node that has agreed to a rollback cannot recover until that plan is called off. */
-function quorumWaitWithRemedy(snapshot: NodeSnapshot): WaitReport | null {
-  const wait = quorumWait(snapshot);
-  if (wait === null || wait.remedies || !isBoundByRollback(snapshot.context.identity)) return wait;
-  return { ...wait, ...lostCoordinatorAdvice(snapshot.context) };
 }
 
 function decisionWait({ context, hasTag }: NodeSnapshot): WaitReport | null {
