@@ -58,7 +58,7 @@ function ownSettings(context: SettingsView): EtcdSettings {
   return nextSettings(refusesSettings(context) || !isDue ? withoutRequest : identity);
 }
 
-/** `etcdVersion` is the version that e2d found at its start, which may not be the running one. */
+/** `etcdVersion` is the version that e2d last found installed, which may not be the running one. */
 function hasBinaryForLaunch(context: SettingsView): boolean {
   const { fetchedEtcd, etcdVersion } = context;
   return (

@@ -23,7 +23,7 @@ test.each([
     const isListening = () => readFileSync('/proc/net/unix', 'latin1').includes(name);
     expect(isListening()).toBe(true);
     signal(child.pid!, 'SIGKILL');
-    // Any pause in this loop would hide the moment in which only the main thread has exited.
+    // A timer in this loop would hide the short moment in which only the main thread has exited.
     const deadlineMs = performance.now() + 30_000;
     while (await isSeen(child.pid!)) expect(performance.now()).toBeLessThan(deadlineMs);
     expect(isListening()).toBe(false);
