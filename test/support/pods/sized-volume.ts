@@ -61,12 +61,14 @@ export class SizedVolume {
     await this.#onItsNodes(`mount -o remount,size=${storage.replace('i', '')} ${this.#path}`);
   }
 
-  /** Makes the files that the volume has on one node appear on its other nodes. */
+  /** Moves the files that the volume has on one node to its other nodes. */
   async moveFrom(node: string): Promise<void> {
     for (const other of this.#nodes.filter((one) => one !== node)) {
       const [from, to] = [node, other].map((one) => `${nodeRoot(one)}${this.#path}`);
       await run(['cp', '--archive', '--sparse=always', `${from}/.`, `${to}/`]);
     }
+    // A returning kubelet may restart its old pod, which must not find a second copy of the data.
+    await run(['find', `${nodeRoot(node)}${this.#path}/`, '-mindepth', '1', '-delete']);
   }
 
   async delete(): Promise<void> {
