@@ -57,6 +57,8 @@ export const rules = {
     'A copy never displaces its original. Two clusters that claim one backup store, or one ' +
     "gossip label and a member's address, both ask for an operator.",
   S34: 'Encryption is never dropped by omission.',
+  S35: 'A restore is checked against what etcd held.',
+  S36: 'Watching etcd does not stop it.',
 } as const;
 
 export type RuleId = keyof typeof rules;
