@@ -3,7 +3,7 @@ import { memoize } from '../../machines/memoize.ts';
 import { drawScenario } from '../../src/tools/simulation/draw.ts';
 import { failureLines } from '../../src/tools/simulation/report-failure.ts';
 import { runScenario, type ScenarioResult } from '../../src/tools/simulation/run-scenario.ts';
-import { readCorpus } from './corpus.ts';
+import { readCorpus, readKnownFailures } from './corpus.ts';
 import { coverageGaps } from './coverage-gaps.ts';
 
 // These tests share a file, so that each scenario runs once and V8 warms up once.
@@ -19,6 +19,12 @@ const corpus = readCorpus().map(({ sentence, scenario }) => [sentence, scenario]
 test.each(corpus)('never again: %s', async (_, scenario) => {
   const { violations } = await resultOf(scenario);
   expect(violations).toEqual([]);
+});
+
+test.each(readKnownFailures())('still fails: $sentence', async ({ scenario, outcome, rules }) => {
+  const result = await resultOf(scenario);
+  const violated = [...new Set(result.violations.map(({ rule }) => rule))];
+  expect([result.outcome, violated], failureLines(result).join('\n')).toEqual([outcome, rules]);
 });
 
 test.each(seeds)('seed %i holds', async (_, scenario) => {
