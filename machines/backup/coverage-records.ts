@@ -1,19 +1,26 @@
 import { type ChainPoint, parseCompactTime } from './change-log-segments.ts';
 
 /**
- * A fact about a change log that its segments cannot show. It is stored alongside them, and all of
- * it is in the object's name, so a listing is enough. Released versions ignore these names.
+ * A fact about a change log that its segments cannot show. It is stored alongside them, and the
+ * fact is in the object's name, so a listing is enough. Readers ignore kinds that they do not know.
  *
  * - `idle`: at `atMs` the cluster was still at this point of the change log.
  * - `users`: users or roles changed after this point, and before `atMs`.
  * - `gap`: by `atMs` etcd had compacted the revisions after this point, up to `upTo`.
+ * - `unverified`: the segment that ends here, and those after it, were stored before the writer had
+ *   compared etcd with the earlier ones. They may belong to another history (S35).
+ * - `pending`: the same, but another history is ruled out.
+ * - `verified`: the log is etcd's history up to here. Its body has the digests that segments lack.
+ * - `diverged`: the segment that ends here, and those after it, do belong to another history.
  */
 export type CoverageRecord = ChainPoint & { readonly atMs: number } & (
-    | { readonly kind: 'idle' | 'users' }
+    | { readonly kind: (typeof plainKinds)[number] }
     | { readonly kind: 'gap'; readonly upTo: number }
   );
 
-const NAME = /^(\d{12,16})-(idle|users|gap-(\d{12,16}))-([0-9a-f]{16})-(\d{8}T\d{6}\.\d{3}Z)$/;
+const plainKinds = ['idle', 'users', 'unverified', 'pending', 'verified', 'diverged'] as const;
+
+const NAME = /^(\d{12,16})-([a-z]+|gap-(\d{12,16}))-([0-9a-f]{16})-(\d{8}T\d{6}\.\d{3}Z)$/;
 
 const padded = (revision: number): string => String(revision).padStart(12, '0');
 
@@ -29,6 +36,8 @@ export function parseCoverageRecordName(name: string): CoverageRecord | null {
   const [, revision, kind, upTo, mark = '', time] = NAME.exec(name) ?? [];
   const atMs = time === undefined ? Number.NaN : parseCompactTime(time);
   if (Number.isNaN(atMs)) return null;
-  if (kind === 'idle' || kind === 'users') return { revision: Number(revision), mark, atMs, kind };
-  return { revision: Number(revision), mark, atMs, kind: 'gap', upTo: Number(upTo) };
+  const point = { revision: Number(revision), mark, atMs };
+  if (upTo !== undefined) return { ...point, kind: 'gap', upTo: Number(upTo) };
+  const known = plainKinds.find((plainKind) => plainKind === kind);
+  return known === undefined ? null : { ...point, kind: known };
 }

@@ -111,6 +111,11 @@ export interface FollowedChanges {
   readonly storedBytes?: number;
   /** Their size without compression, partly estimated. Absent in earlier event logs too. */
   readonly unpackedBytes?: number;
+  /**
+   * S35: the last of these revisions that is known to be etcd's history. Absent until this
+   * connection has been compared with the backup store.
+   */
+  readonly verifiedRevision?: number;
   /** True if changes are waiting for upload. */
   readonly waits: boolean;
   /** True while changes cannot be read or buffered, which may be temporary. */

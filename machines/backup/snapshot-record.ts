@@ -94,9 +94,9 @@ export interface SnapshotRecord {
    * only their clocks would order them.
    */
   readonly encryptsAfter?: string;
-  /**
-   * The live cluster's `HashKV` at `revision`, to verify a restore. Null if it was not requested.
-   */
+  /** S35: a sealed `Proof`, up to the database's last revision. Earlier releases record none. */
+  readonly digests?: string;
+  /** The live cluster's `HashKV` at `revision`. Only releases before 0.5.0 record it. */
   readonly hashKv: {
     readonly revision: number;
     readonly compactRevision: number;

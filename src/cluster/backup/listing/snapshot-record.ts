@@ -71,6 +71,7 @@ export const snapshotRecordSchema = z.object({
   compression: z.enum(['gzip', 'none']),
   encryptionKeyId: z.string().nullable(),
   encryptsAfter: z.string().exactOptional(),
+  digests: z.string().exactOptional(),
   hashKv: z.object({ revision: count, compactRevision: z.int(), hash: count }).nullable(),
   retention: retentionSchema,
   trigger: z.enum(['interval', 'request', 'before-change', 'after-restore']),

@@ -6,6 +6,7 @@ import type {
   StoredRevision,
 } from '../../../../../machines/backup/change-log-segments.ts';
 import { jsonOrNull } from '../../../../base/errors/json-or-null.ts';
+import { proofSchema } from '../../digests/sealed-proof.ts';
 import { type CommonLine, parseCommonLine } from './common-lines.ts';
 
 /**
@@ -37,7 +38,12 @@ export const headerSchema = z.object({
 
 export type SegmentHeader = Readonly<z.infer<typeof headerSchema>>;
 
-const footerSchema = z.object({ last: revision, after: hash, events: z.int().positive() });
+const footerSchema = z.object({
+  last: revision,
+  after: hash,
+  events: z.int().positive(),
+  proof: proofSchema.exactOptional(),
+});
 
 export type SegmentFooter = Readonly<z.infer<typeof footerSchema>>;
 

@@ -165,6 +165,28 @@ export async function hashBefore(
   throw missingHeaderError();
 }
 
+export type SegmentEnds = SegmentFooter & Pick<SegmentHeader, 'before'>;
+
+/** Reads a whole segment, but parses only its first and last line. Throws like `readSegment`. */
+export async function endsOfSegment(
+  name: SegmentName,
+  stored: AsyncIterable<Uint8Array>,
+  keys: readonly SnapshotKey[],
+): Promise<SegmentEnds> {
+  let header: SegmentHeader | null | undefined;
+  let lastLine: Uint8Array = new Uint8Array();
+  for await (const lines of linesOf(stored, keys)) {
+    if (header === undefined && lines[0] !== undefined) header = parseHeader(lines[0]);
+    lastLine = lines.at(-1) ?? lastLine;
+  }
+  if (!header) throw missingHeaderError();
+  const line = parseLine(decodeLines(lastLine));
+  if (line?.kind !== 'footer') throw corruptError('it is truncated');
+  if (line.footer.last !== name.last || !line.footer.after.startsWith(name.after))
+    throw corruptError('it contains different revisions');
+  return { ...line.footer, before: header.before };
+}
+
 interface PendingRevision extends StoredRevision {
   readonly leases: StoredLease[];
   readonly events: StoredEvent[];

@@ -2,6 +2,7 @@ import type {
   SegmentName,
   StoredRevision,
 } from '../../../../../machines/backup/change-log-segments.ts';
+import type { Proof } from '../../../../../machines/backup/digests.ts';
 import { PrivateFile } from '../../formats/private-file.ts';
 import { TextCompressor } from '../../formats/text-compressor.ts';
 import {
@@ -100,11 +101,11 @@ export class SegmentWriter {
   }
 
   /** Completes the file and returns the segment's name. */
-  async close(): Promise<ClosedSegment> {
+  async close(proof?: Proof): Promise<ClosedSegment> {
     this.#hash.seal();
     const { first, before } = this.#header;
     const [last, after] = [this.#hash.revision, this.#hash.digest];
-    this.#text.add(jsonLine({ last, after, events: this.#events }));
+    this.#text.add(jsonLine({ last, after, events: this.#events, proof }));
     await this.#text.end();
     await this.#file.publishWithoutSync();
     const { mark } = this.#hash.point;
