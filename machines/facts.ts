@@ -177,6 +177,8 @@ export interface Peer {
   readonly storeIsEmpty?: true;
   /** A hash of its `--restore-from` and `--restore-point`, while it has no data and no plan. */
   readonly sourceMark?: string;
+  /** S35: the ID of its etcd process, then those of its peers' that it had quorum with. */
+  readonly runs?: readonly string[];
   /** It cannot continue without an operator. Its own status says why. */
   readonly needsOperator?: true;
   /** Members whose endpoints did not answer this peer for its latest probes. */

@@ -162,7 +162,7 @@ function ownerReader(host: ReadOnlyHost): (etcd: EtcdProcess | null) => Promise<
 
 /**
  * Returns a function that gossips this node's state whenever it changes. It adds what etcd's flags
- * forbid, which the charts do not know.
+ * forbid and the IDs of etcd processes, which the charts do not know.
  */
 function announcer(resources: NodeResources<ReadOnlyHost>): (snapshot: NodeSnapshot) => void {
   let lastAnnounced: Announcement | null = null;
@@ -180,9 +180,12 @@ function announcer(resources: NodeResources<ReadOnlyHost>): (snapshot: NodeSnaps
     // An adopted etcd may have other flags than the next launch will have.
     resources.forbidsLearners = forbidsLearners(host.runningFlags?.()) || isForbiddenByConfig;
     const state = announcementOf(snapshot);
-    const announcement = resources.forbidsLearners
-      ? { ...state, forbidsLearners: true as const }
-      : state;
+    const runs = host.runs?.exchange(state, snapshot.context);
+    const announcement = {
+      ...state,
+      ...(resources.forbidsLearners && { forbidsLearners: true as const }),
+      ...(runs && { runs }),
+    };
     if (isSameData(announcement, lastAnnounced)) return;
     lastAnnounced = announcement;
     gossip.announce(announcement);

@@ -29,7 +29,7 @@ export interface Host
 /** The read-only part of a host. It is all that an observing e2d has. */
 export interface ReadOnlyHost
   extends ReadOnlyDiskHost,
-    Partial<Pick<EtcdHost, 'runningFlags' | 'installedVersion'>>,
+    Partial<Pick<EtcdHost, 'runs' | 'runningFlags' | 'installedVersion'>>,
     ReadOnlySnapshotHost,
     ReadOnlyCertificateHost,
     PeersHost,

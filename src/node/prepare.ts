@@ -56,6 +56,7 @@ async function readMachine(resources: NodeResources<Host>, signal: AbortSignal):
   let identity = identify(resources, known, hostCheck.data);
   resources.etcd = await host.adoptEtcd(identity.name);
   const adoptedPid = resources.etcd?.pid ?? null;
+  if (adoptedPid !== null) host.runs?.begin();
   resources.hasYetToCompare = resources.etcd?.isUncompared === true;
   // Gossip can start while etcd is being located. Nothing is announced until everything is known.
   const gossipStart = meetPeers(resources, identity);

@@ -61,12 +61,14 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
       (snapshots && backup?.restorableUpTo(() => snapshots.open(), lineage)) ?? null,
   });
   const backup = config.snapshots && (await import('./backup-code.ts'));
+  const runs = backup && new backup.LocalRuns(config.urls.clientAdvertise, newRunId);
   const snapshots: StoreManager | null =
     config.snapshots &&
     backup &&
     new backup.StoreManager({
       config: config.snapshots,
       ...backup.realBackupHost({ clock, stateDir, node: markerLocation, binaries }),
+      ...(runs && { runOf: runs.runOf }),
       lineage: async () => (await disk.readIdentity())?.lineage ?? null,
       revision: () => backup.revisionOf(endpoints.at(config.urls.clientAdvertise)),
       onProblem: throttledLogger((message) => log.warn({ rule: 'S19' }, message), clock),
@@ -90,6 +92,7 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
     ...realRestoreHost({ ...shared, receipts, snapshots, source }),
     ...(source && { readRestoreSource: source.read.bind(source) }),
     snapshots,
+    runs,
     certificates,
     shutdown: snapshots
       ? backup?.realShutdownHost({ ...config, clock, etcdVersion, open: () => snapshots.open() })
@@ -108,6 +111,8 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
     restoreProgress: () => staging.progress,
   };
 }
+
+const newRunId = () => randomBytes(4).toString('hex');
 
 interface DiskPart {
   warnings(): readonly string[];

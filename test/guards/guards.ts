@@ -7,6 +7,7 @@ import { copyGuards } from './copy-guards.ts';
 import { corpusGuards } from './corpus-guards.ts';
 import { encryptionGuards } from './encryption-guards.ts';
 import { etcdGuards } from './etcd-guards.ts';
+import { etcdRunGuards } from './etcd-run-guards.ts';
 import { exportGuards } from './export-guards.ts';
 import { gateGuards } from './gate-guards.ts';
 import type { Guard } from './guard.ts';
@@ -44,6 +45,7 @@ export const guards: readonly Guard[] = [
   ...memoryGuards,
   ...nodeGuards,
   ...etcdGuards,
+  ...etcdRunGuards,
   ...peerGuards,
   ...secretGuards,
   ...gateGuards,

@@ -20,6 +20,7 @@ import type { NodeEffects } from '../../../machines/effects.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import type { ObjectStore } from '../../adapters/object-stores/object-store.ts';
 import type { LogOwner } from './change-log/continuous-backup.ts';
+import type { LocalRuns } from './digests/local-runs.ts';
 
 /** A node's access to the backup store. Every method rejects if the backup store fails. */
 export interface SnapshotManager {
@@ -77,6 +78,11 @@ export interface SnapshotRequest
   readonly external?: Pick<ExternalOrigin, 'clusterId' | 'endpoints'> & {
     readonly series?: Series;
   };
+}
+
+export interface RunsHost {
+  /** Absent or null on a node that writes no backup. */
+  readonly runs?: LocalRuns | null;
 }
 
 /** The node's backup. */

@@ -5,6 +5,7 @@ import type { LaunchStep } from '../../../machines/preflight/versions.ts';
 import type { EtcdProcess, ProcessActivity } from '../../adapters/etcd/process/etcd-process.ts';
 import type { RunningEtcd } from '../../adapters/etcd/process/running-etcd.ts';
 import type { StartedFlags } from '../../adapters/etcd/process/started-flags.ts';
+import type { RunsHost } from '../backup/host.ts';
 import type { DiskHost } from '../disk/host.ts';
 import type { JoinHost } from '../membership/host.ts';
 import type { NodeResources } from '../shared/resources.ts';
@@ -46,7 +47,7 @@ interface ReleaseSource {
 }
 
 /** The node's etcd binaries and processes, on a real or a simulated machine. */
-export interface EtcdHost extends JoinHost {
+export interface EtcdHost extends JoinHost, RunsHost {
   /**
    * Finds or installs etcd. Unless the operator chose another, it has the minor version that last
    * ran here, so that nothing is upgraded by accident (S23).

@@ -39,6 +39,7 @@ export async function launchOwnEtcd(
     premise === 'data' &&
     (spec.isRestored === true || isDisputed || !(await arePeersServing(resources, hostCheck)));
   const launch = resources.hasYetToCompare ? { ...spec, isRestored: true as const } : spec;
+  resources.host.runs?.begin();
   const etcd = await resources.host.launchEtcd(launch, name, signal);
   resources.etcd = etcd;
   return { pid: etcd.pid };

@@ -154,12 +154,14 @@ const announcementSchema = z
       .optional()
       .catch(undefined),
     text.optional().catch(undefined),
+    fingerprints,
   ])
   .rest(z.unknown());
 
 /**
  * Encodes a node's announcement as gossip metadata, in a positional JSON array. If it does not fit,
  * fields are shortened or dropped in this order:
+ * - the IDs of etcd processes, without which a revert is not ruled out (S35)
  * - the fallback message, the free disk space, the list of unreachable members, the zone
  * - the machine, which then counts as unknown (S2)
  * - the older lineages, the member that lost its data, the backup store URL
@@ -170,6 +172,16 @@ const announcementSchema = z
  * it is still too long. That is a configuration error, caused by very long names.
  */
 export function encodeAnnouncement(announcement: Announcement): Uint8Array | null {
+  const { runs, ...withoutRuns } = announcement;
+  // A fallback message is shortened to fill the space that is left.
+  const whole =
+    runs && announcement.fallback === undefined
+      ? encodeIfFits(fieldsOf(announcement, announcement.unreachable.length))
+      : null;
+  return whole ?? encodeShortened(withoutRuns);
+}
+
+function encodeShortened(announcement: Announcement): Uint8Array | null {
   const { fallback, ...withoutFallback } = announcement;
   if (fallback !== undefined) {
     return withMessage(announcement, fallback) ?? encodeAnnouncement(withoutFallback);
@@ -288,9 +300,10 @@ function appendedFields(announcement: Announcement): readonly unknown[] {
     salvage && [salvage.term, salvage.index, salvage.revision, salvage.isSuspect ? 1 : 0],
     other.fallback,
     other.sourceMark,
+    other.runs?.join(''),
   ];
   const fields = [parentLineage, fit, end, log?.revision, flagBits, storeUrl, ancestors, ...tail];
-  const empty = ['', '', 0, null, 0, '', '', '', '', '', '', '', '', '', '', '', 0, '', ''];
+  const empty = ['', '', 0, null, 0, '', '', '', '', '', '', '', '', '', '', '', 0, '', '', ''];
   const count = fields.findLastIndex((field) => field !== undefined) + 1;
   return fields.slice(0, count).map((field, at) => field ?? empty[at]);
 }
@@ -359,6 +372,7 @@ function announcementIn(fields: unknown): Announcement | null {
     salvage,
     fallback,
     sourceMark,
+    runs,
   ] = tail;
   return {
     nodeId,
@@ -391,6 +405,7 @@ function announcementIn(fields: unknown): Announcement | null {
     ...(salvage ? { salvage: decodeSalvage(salvage) } : {}),
     ...(fallback ? { fallback } : {}),
     ...(sourceMark ? { sourceMark } : {}),
+    ...(runs ? { runs: runs.match(/.{8}/g) ?? [] } : {}),
     ...Object.fromEntries(
       flagFields.filter((_, bit) => (flagBits ?? 0) & (2 ** bit)).map((flag) => [flag, true]),
     ),

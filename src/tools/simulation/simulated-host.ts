@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import type { RestoringNodes } from '../../../machines/backup/owners.ts';
 import type {
   DataCheck,
@@ -23,6 +24,7 @@ import {
 import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
 import type { EtcdProcess, ProcessActivity } from '../../adapters/etcd/process/etcd-process.ts';
 import type { NodeProcesses } from '../../adapters/etcd/process/node-processes.ts';
+import { LocalRuns } from '../../cluster/backup/digests/local-runs.ts';
 import type { StoreManager } from '../../cluster/backup/manager.ts';
 import type { CertificateManager } from '../../cluster/certificates/host.ts';
 import type { FoundEtcd } from '../../cluster/local-member/host.ts';
@@ -48,6 +50,8 @@ export class SimulatedHost implements Host {
 
   /** Null if no backup store is configured. */
   readonly snapshots: StoreManager | null;
+
+  readonly runs: LocalRuns | null;
 
   readonly shutdown: Host['shutdown'];
 
@@ -75,8 +79,10 @@ export class SimulatedHost implements Host {
 
   constructor(e2dProcess: E2dProcess, endpoints: EndpointPool) {
     this.#process = e2dProcess;
-    const { world } = e2dProcess.machine;
-    this.snapshots = storeManagerOf(e2dProcess, endpoints);
+    const { world, config } = e2dProcess.machine;
+    this.runs =
+      config.snapshots && new LocalRuns(config.urls.clientAdvertise, () => newRunId(e2dProcess));
+    this.snapshots = storeManagerOf(e2dProcess, endpoints, this.runs);
     this.shutdown = this.snapshots ? simulatedShutdownHost(e2dProcess, this.snapshots) : undefined;
     this.certificates = world.hasCertificates
       ? new SimulatedCertificates({
@@ -404,6 +410,12 @@ function immediatelyExitingEtcd(kind: EtcdExitKind, world: Machine['world']): Et
 function idOf(e2dProcess: E2dProcess): string {
   const { name, address, processes } = e2dProcess.machine;
   return `${name}@${address}/${processes.indexOf(e2dProcess)}`;
+}
+
+/** Draws no random number, which would change the meaning of every seed. */
+function newRunId(e2dProcess: E2dProcess): string {
+  const unique = `${idOf(e2dProcess)} ${e2dProcess.machine.world.time.nowMs()}`;
+  return createHash('sha256').update(unique).digest('hex').slice(0, 8);
 }
 
 function unknownDataResult(problem: string): HostCheck {

@@ -2,6 +2,7 @@ import { utcSeconds } from '../../../../machines/backup/snapshot-id.ts';
 import type { RestoreTestRecord } from '../../../../machines/backup/snapshot-record.ts';
 import type { EndpointPool } from '../../../adapters/etcd/client/endpoint-pool.ts';
 import type { BackupHost } from '../../../cluster/backup/backup-host.ts';
+import type { LocalRuns } from '../../../cluster/backup/digests/local-runs.ts';
 import { findEntry } from '../../../cluster/backup/listing/find.ts';
 import { dataKey } from '../../../cluster/backup/listing/layout.ts';
 import { Catalogue } from '../../../cluster/backup/listing/read-catalogue.ts';
@@ -21,6 +22,7 @@ import { type StoredBody, simulatedEtcdVersion } from './stored-snapshot.ts';
 export function storeManagerOf(
   e2dProcess: E2dProcess,
   endpoints: EndpointPool,
+  runs: LocalRuns | null,
 ): StoreManager | null {
   const { machine } = e2dProcess;
   const { config, world } = machine;
@@ -30,6 +32,7 @@ export function storeManagerOf(
     // The version of data is not modeled, so a snapshot from any image can be restored.
     ...(machine.image && { etcdVersion: async () => imageVersions.minor }),
     config: config.snapshots,
+    ...(runs && { runOf: runs.runOf }),
     lineage: async () => machine.identity?.lineage ?? null,
     revision: () => revisionOf(endpoints.at(config.urls.clientAdvertise)),
     // A simulated node has no log.

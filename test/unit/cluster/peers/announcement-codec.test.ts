@@ -57,6 +57,7 @@ function copying(): PlanVote {
 describe('an announcement', () => {
   test.each<[string, Partial<Announcement>]>([
     ['of a running node', {}],
+    ['with the IDs of etcd processes', { runs: ['0123abcd', '4567abcd'] }],
     [
       'of a node that knows nothing yet',
       { clusterId: null, lineage: null, status: 'surveying', data: 'none' },
@@ -303,4 +304,13 @@ test('a fallback message is shortened to fit, and displaces nothing else', () =>
     ...short,
     fallback: expect.stringMatching(/^fell back: é+\.\.\.$/),
   });
+});
+
+test('the IDs of etcd processes never displace another field', () => {
+  const runs = ['0123abcd', '4567abcd', '89efabcd'];
+  for (let length = 1; length < 400; length += 7) {
+    const others = { zone: 'z'.repeat(length), diskFreeBytes: 2 ** 30 };
+    const { runs: _runs, ...kept } = decodeAnnouncement(encoded({ ...others, runs })) ?? {};
+    expect(kept).toEqual(decodeAnnouncement(encoded(others)));
+  }
 });

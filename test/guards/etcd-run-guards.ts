@@ -1,0 +1,41 @@
+import type { Guard } from './guard.ts';
+
+const file = 'src/cluster/backup/digests/local-runs.ts';
+const inRuns = (test: string) => ({
+  file: 'test/unit/cluster/backup/digests/local-runs.test.ts',
+  test,
+});
+
+/** Guards that decide when a node rules out a revert, and what its status calls verified. */
+export const etcdRunGuards: readonly Guard[] = [
+  {
+    id: 'S35-run-repeated',
+    rule: 'S35',
+    guard: 'a peer is a witness only if it repeats the ID of this etcd process',
+    prevents: 'Stale gossip from before a revert rules that revert out.',
+    file,
+    find: 'repeated.includes(run.id)',
+    without: 'repeated.length >= 0',
+    caughtBy: inRuns('gossip about a process that ended before this one began'),
+  },
+  {
+    id: 'S35-run-later-probe',
+    rule: 'S35',
+    guard: 'a node repeats an ID only after a later probe has found quorum',
+    prevents: 'A node whose etcd has ended vouches for a reverted one.',
+    file,
+    find: '[run.id, ...run.confirmed]',
+    without: '[run.id, ...heard]',
+    caughtBy: inRuns('an ID is repeated only after a later probe'),
+  },
+  {
+    id: 'S35-run-same-lineage',
+    rule: 'S35',
+    guard: 'a witness has the same lineage',
+    prevents: 'A process of another history rules out a revert.',
+    file,
+    find: ' || peer.lineage !== own.lineage',
+    without: '',
+    caughtBy: inRuns('a peer is no witness with'),
+  },
+];
