@@ -93,7 +93,7 @@ export const commands: readonly Command[] = [
       }),
       cluster: option(toggle, {
         help:
-          'compare cluster ID, leader, member list, version and keys across members; exit with ' +
+          'compare cluster ID, leader, member list and version across members; exit with ' +
           '0 if they agree, 1 if not, or 3 without quorum',
       }),
       watch: option(toggle, {

@@ -46,6 +46,7 @@ export interface NodeDeps<HostType extends ReadOnlyHost = Host>
     | 'isTerminated'
     | 'ownPlace'
     | 'probePeer'
+    | 'onHashing'
     | 'registerLogin'
   > {
   readonly settings: NodeSettings;

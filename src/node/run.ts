@@ -24,6 +24,7 @@ import { checkTls } from '../cluster/certificates/check-tls.ts';
 import { type DatabaseUsageWatch, watchDatabaseUsage } from '../cluster/defrag/database-usage.ts';
 import { markerLocationOf } from '../cluster/disk/machine-marker.ts';
 import { type MissingDisk, waitForDisk } from '../cluster/disk/missing-disk.ts';
+import { corruptWarning } from '../cluster/local-member/corrupt-warning.ts';
 import { repairWarnings } from '../cluster/local-member/flag-problems.ts';
 import { publishedChecksum } from '../cluster/local-member/release-source.ts';
 import { compareMembers } from '../cluster/membership/compare-members.ts';
@@ -194,6 +195,7 @@ async function runChart(config: NodeConfig, run: RunContext): Promise<NodeContex
     host,
     gossipKeys,
     endpoints: reach.endpoints,
+    onHashing: (notice) => log.info({ rule: 'S36' }, notice),
     probePeer: peerProbeOf(config),
     registerLogin: reach.login?.keepRegistered.bind(reach.login),
     meetPeers: (identity) => meetPeers(config, identity, { keyring: gossipKeys?.keyring, log }),
@@ -365,8 +367,12 @@ function clusterMethods(
     authentication: async () =>
       isAuthenticationOn(config, driver.snapshot.context.identity.clusterId),
     holdsKubernetes: async () => holdsKubernetes(etcd),
-    members: ({ isBrief = false }) =>
-      compareMembers(endpoints, knownClientUrls(driver.snapshot), { isBrief }),
+    async members({ isBrief = false }) {
+      const found = await compareMembers(endpoints, knownClientUrls(driver.snapshot), { isBrief });
+      // S36: status hashes nothing, but reports what a check for corruption has found.
+      const corrupt = isBrief ? null : corruptWarning(driver.snapshot.context);
+      return corrupt === null ? found : { ...found, differences: [...found.differences, corrupt] };
+    },
   };
 }
 

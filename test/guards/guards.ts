@@ -11,6 +11,7 @@ import { etcdRunGuards } from './etcd-run-guards.ts';
 import { exportGuards } from './export-guards.ts';
 import { gateGuards } from './gate-guards.ts';
 import type { Guard } from './guard.ts';
+import { hashingGuards } from './hashing-guards.ts';
 import { helmUpgradeGuards } from './helm-upgrade-guards.ts';
 import { lifecycleGuards } from './lifecycle-guards.ts';
 import { membershipGuards } from './membership-guards.ts';
@@ -49,6 +50,7 @@ export const guards: readonly Guard[] = [
   ...peerGuards,
   ...secretGuards,
   ...gateGuards,
+  ...hashingGuards,
   ...corpusGuards,
   ...sizeGuards,
   ...helmUpgradeGuards,

@@ -33,7 +33,9 @@ export async function setVersion(
 ): Promise<void> {
   const { etcd, bounds, known, session } = call;
   const cacheDir = cacheDirOf(session.environment);
-  const plan = await planVersion(asked, { etcd, endpoints: known.endpoints, cacheDir, bounds });
+  const { endpoints } = known;
+  const onHashing = (notice: string) => call.invocation.terminal.out(`${notice}\n`);
+  const plan = await planVersion(asked, { etcd, endpoints, cacheDir, bounds, onHashing });
   const chosen = await checksumForRequest(plan, given, call);
   if ('why' in plan) {
     if (flags !== undefined) await requestSettingsChange(flags, call);

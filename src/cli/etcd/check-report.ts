@@ -15,10 +15,8 @@ import {
 import { checksumsOn } from '../../adapters/etcd/binaries/release-checksums.ts';
 import type { Alarm } from '../../adapters/etcd/client/endpoint.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
-import {
-  describePossibleCopies,
-  type MemberComparison,
-} from '../../cluster/membership/compare-members.ts';
+import type { DataComparison } from '../../cluster/membership/compare-data.ts';
+import { describePossibleCopies } from '../../cluster/membership/compare-members.ts';
 import { countOf } from '../output/amounts.ts';
 
 /** What `--json` prints. */
@@ -50,7 +48,7 @@ interface VersionReport {
 
 interface CheckInputs {
   readonly alarms: readonly Alarm[];
-  readonly comparison: MemberComparison;
+  readonly comparison: DataComparison;
   /** Returns the newest patch release of a minor version that e2d can install. */
   readonly newestOf: (minor: string) => string | null;
 }

@@ -1,5 +1,5 @@
 import { systemClock } from '../../base/clock/clock.ts';
-import { compareMembers } from '../../cluster/membership/compare-members.ts';
+import { compareData } from '../../cluster/membership/compare-data.ts';
 import { newestOf } from '../../cluster/rolling-restart/plan-version.ts';
 import { inCluster } from '../cluster/cluster-session.ts';
 import type { Invocation } from '../command.ts';
@@ -9,9 +9,10 @@ import { checkReport, renderCheck } from './check-report.ts';
 /** Exits with 0 if the cluster's etcd has no known problem, and with 1 otherwise. */
 export async function run(invocation: Invocation): Promise<number> {
   return inCluster(invocation, async ({ etcd, bounds, known: { endpoints } }) => {
+    const onHashing = (notice: string) => invocation.terminal.err(`${notice}\n`);
     const [{ alarms }, comparison] = await Promise.all([
       etcd.status(bounds),
-      compareMembers(endpoints, [etcd.url]),
+      compareData(etcd.url, { endpoints, onHashing, signal: bounds.signal }),
     ]);
     const report = checkReport({ alarms, comparison, newestOf });
     const asJson = isOn('json', invocation);

@@ -152,7 +152,7 @@ async function withEndpoints<T>(
     isRefused = true;
   };
   const endpoints = session.values.observe
-    ? createReadOnlyPool(options, onRefused)
+    ? createReadOnlyPool(options, { onRefused, mayHash: true })
     : createEndpointPool(options);
   try {
     const own = endpoints.at(url);

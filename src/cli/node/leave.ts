@@ -36,7 +36,11 @@ export async function runDeparture(
     const planned = await planDeparture(invocation.args[0], after, cluster);
     print(describeDeparture(planned));
     const isDespiteMajority = isOn('despite-majority', invocation);
-    const plan = await checkDeparturePlan(planned, { isDespiteMajority }, cluster);
+    const plan = await checkDeparturePlan(
+      planned,
+      { isDespiteMajority, onHashing: print },
+      cluster,
+    );
     const { name } = plan.leaving;
     const disarms = plan.disarmsThrough !== null;
     if (disarms) {

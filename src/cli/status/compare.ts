@@ -2,7 +2,8 @@ import { sanitize } from '../../base/errors/sanitize.ts';
 import type { MemberComparison, MemberView } from '../../cluster/membership/compare-members.ts';
 import { table } from '../output/table.ts';
 
-const header = ['MEMBER', 'CLUSTER', 'LEADER', 'MEMBERS', 'ETCD', 'REVISION', 'HASH', 'ADDRESS'];
+const header = ['MEMBER', 'CLUSTER', 'LEADER', 'MEMBERS', 'ETCD', 'REVISION', 'ADDRESS'];
+const dataHint = 'To compare their keys too, run "e2d etcd check".';
 
 /** Renders the verdict, followed by the members in order of name. */
 export function renderComparison(comparison: MemberComparison): string {
@@ -10,13 +11,13 @@ export function renderComparison(comparison: MemberComparison): string {
     .toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }))
     .map((view) => columns.map((column) => String(view[column] ?? '?')));
   const lines = table(header, rows, ['ADDRESS', 'MEMBERS', 'ETCD']);
-  return `${renderVerdict(comparison)}\n${lines.join('\n')}\n`;
+  return `${renderVerdict(comparison)}\n${lines.join('\n')}\n\n${dataHint}\n`;
 }
 
 /** Renders only whether the members agree, and any differences. */
-export function renderVerdict({ members, differences, revision }: MemberComparison): string {
+export function renderVerdict({ members, differences }: MemberComparison): string {
   return differences.length === 0
-    ? `All ${members.length} members agree at revision ${revision}.\n`
+    ? `All ${members.length} members agree on the cluster ID, leader, members and version.\n`
     : differences.map((message) => `Problem: ${sanitize(message)}.\n`).join('');
 }
 
@@ -27,6 +28,5 @@ const columns = [
   'members',
   'version',
   'revision',
-  'hash',
   'clientUrl',
 ] as const satisfies readonly (keyof MemberView)[];

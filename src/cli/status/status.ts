@@ -13,7 +13,7 @@ import { renderComparison, renderVerdict } from './compare.ts';
 import { renderHealth, renderProgress, renderStatus, renderVerboseStatus } from './render.ts';
 import { watchCluster } from './watch-cluster.ts';
 
-/** The comparison is slow, because every member hashes its keys. */
+/** The node waits for each member that does not answer. */
 const comparisonTimeoutMs = 15_000;
 const waitMs = { atMost: 300_000, betweenChecks: 500 };
 

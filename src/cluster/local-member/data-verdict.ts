@@ -6,7 +6,7 @@ import {
 } from '../../../machines/membership/compare-data-hashes.ts';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
 import type { DiskHost } from '../disk/host.ts';
-import { compareMembers } from '../membership/compare-members.ts';
+import { compareData } from '../membership/compare-data.ts';
 import type { NodeResources } from '../shared/resources.ts';
 
 /** Comparing reads all keys of all members. */
@@ -20,7 +20,7 @@ const maxDelayMs = 3_600_000;
 
 type ComparisonResources = Pick<
   NodeResources,
-  'own' | 'endpoints' | 'clock' | 'etcd' | 'hasYetToCompare'
+  'own' | 'endpoints' | 'clock' | 'etcd' | 'hasYetToCompare' | 'onHashing'
 > & {
   readonly host: Pick<DiskHost, 'dispute'>;
 };
@@ -33,18 +33,22 @@ type ComparisonResources = Pick<
 export function dataVerdicts(
   resources: ComparisonResources,
 ): (probe: OwnProbe) => Pick<OwnProbe, 'dataVerdict'> {
-  const { own: localEtcd, endpoints, clock, host } = resources;
+  const { own: localEtcd, endpoints, clock, host, onHashing = () => undefined } = resources;
   let verdict: DataVerdict | null = null;
   let dueMs: number | null = null;
   let deferredChecks = 0;
+  /** S36: hashing can fail a probe, and the next probe must not start a second comparison. */
+  let isComparing = false;
   /**
    * Remembered by name, because a restarted etcd no longer reports that it received a database
    * copy.
    */
   const possibleCopies = new Set<string>();
   const compare = async () => {
+    isComparing = true;
     // If no member responds now, the next comparison may succeed.
-    const compared = await compareMembers(endpoints, [localEtcd.url]).catch(() => null);
+    const compared = await compareData(localEtcd.url, { endpoints, onHashing }).catch(() => null);
+    isComparing = false;
     for (const name of (await host.dispute?.read()) ?? []) possibleCopies.add(name);
     // The alarm may have been cleared in the meantime.
     if (dueMs === null) return;
@@ -78,7 +82,7 @@ export function dataVerdicts(
       [verdict, dueMs, deferredChecks] = [null, null, 0];
     } else if (dueMs === null || clock.nowMs() >= dueMs) {
       dueMs = Number.POSITIVE_INFINITY;
-      void compare();
+      if (!isComparing) void compare();
     }
     const differs = verdict?.kind === 'differing' || verdict?.kind === 'disputed';
     return verdict !== null && (differs || !isDeferred) ? { dataVerdict: verdict } : {};

@@ -1,9 +1,5 @@
 import type { Member, MemberId, MemberStatus } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
-import {
-  compareDataHashes,
-  type DataVerdict,
-} from '../../../machines/membership/compare-data-hashes.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
 import { queryMembers } from '../../adapters/etcd/probes/member-statuses.ts';
@@ -20,7 +16,7 @@ export interface MemberView {
   readonly members: string | null;
   readonly version: string | null;
   readonly revision: number | null;
-  /** The hash of its keys at the newest revision that all members have. */
+  /** The hash of its keys. Only `compareData` reads it (S36). */
   readonly hash: number | null;
   /**
    * True if the member may have received the leader's database. Its hash then does not confirm the
@@ -31,89 +27,60 @@ export interface MemberView {
 
 /** A comparison of a cluster's members, each queried at its own address. */
 export interface MemberComparison {
-  /** The revision of the hashes; null when no member answered. */
+  /** The newest revision that all members have; null when no member answered. */
   readonly revision: number | null;
   readonly members: readonly MemberView[];
   /** One message for each difference between the members. */
   readonly differences: readonly string[];
 }
 
+export interface QueriedMember {
+  readonly view: MemberView;
+  /** Null if it did not answer. */
+  readonly reached: { readonly endpoint: EtcdEndpoint; readonly status: MemberStatus } | null;
+}
+
 const timeoutMs = 2_000;
-/** Hashing reads all keys. */
-const hashTimeoutMs = 10_000;
-const hashAttempts = 3;
 
 /**
- * Queries every member's cluster ID, leader, member list, version and key hash, which should all
- * match. The member list comes from the first client URL that responds. Rejects if none does. A
- * brief comparison reads no keys, and reports only signs of a split brain.
+ * Compares every member's cluster ID, leader, member list and version, and reads no keys (S36). A
+ * brief comparison reports only signs of a split brain.
  */
 export async function compareMembers(
   endpoints: EndpointPool,
   clientUrls: readonly string[],
   { isBrief = false }: { readonly isBrief?: boolean } = {},
 ): Promise<MemberComparison> {
+  const { revision, queried } = await queryViews(endpoints, clientUrls);
+  const members = queried.map(({ view }) => view);
+  const differences = (isBrief ? splitBrainMessages : differencesOf)(members);
+  return { revision, members, differences };
+}
+
+/** The member list comes from the first client URL that responds. Rejects if none does. */
+export async function queryViews(endpoints: EndpointPool, clientUrls: readonly string[]) {
   const lister = firstAvailableLister(clientUrls.map((url) => endpoints.at(url)));
   const list = await lister.memberList({ timeoutMs, linearizable: false });
   const { statuses, found: reachable } = await queryMembers(list, endpoints, { timeoutMs });
   const revisions = Object.values(statuses).map((status) => status.revision);
-  const revision = revisions.length === 0 ? null : Math.min(...revisions);
-  const hashes = isBrief ? Promise.resolve(new Map()) : hashAll(reachable, revision ?? 0);
   const nameOf = nameIn(list.members);
-  const views = await Promise.all(
-    list.members.map(async (member): Promise<MemberView> => {
+  const queried = await Promise.all(
+    list.members.map(async (member): Promise<QueriedMember> => {
       const identity = { name: nameOf(member.id), clientUrl: member.clientUrls[0] ?? null };
       const status: MemberStatus | undefined = statuses[member.id];
       const endpoint = reachable.get(member.id);
       if (status === undefined || endpoint === undefined)
-        return { ...identity, ...unreachableView };
+        return { view: { ...identity, ...unreachableView }, reached: null };
       const callOptions = { timeoutMs, linearizable: false };
       const ownList = await endpoint.memberList(callOptions).catch(() => null);
-      const { clusterId, leaderId, version } = status;
-      // Ask after hashing, because the leader can send its database at any time. Without a
-      // response, assume that it did.
-      const differ = new Set((await hashes).values()).size > 1;
-      const mayBeCopy =
-        differ && (await endpoint.wasSentDatabase({ timeoutMs: hashTimeoutMs }).catch(() => true));
-      return {
-        ...(mayBeCopy && { mayBeCopy }),
-        ...identity,
-        clusterId,
-        version,
-        revision: status.revision,
-        leader: leaderId && nameOf(leaderId),
-        members: ownList === null ? null : namesIn(ownList.members, nameOf),
-        hash: (await hashes).get(member.id) ?? null,
-      };
+      const { clusterId, leaderId, version, revision } = status;
+      const leader = leaderId && nameOf(leaderId);
+      const members = ownList === null ? null : namesIn(ownList.members, nameOf);
+      const view = { ...identity, clusterId, version, revision, leader, members, hash: null };
+      return { view, reached: { endpoint, status } };
     }),
   );
-  const differences = (isBrief ? splitBrainMessages : differencesOf)(views);
-  return { revision, members: views, differences };
-}
-
-/**
- * Hashes all members' keys at one revision. A hash depends on the compaction revision, and members
- * compact at slightly different times. On a mismatch this retries, and finally omits the lagging
- * members.
- */
-async function hashAll(
-  reachable: ReadonlyMap<MemberId, EtcdEndpoint>,
-  revision: number,
-): Promise<ReadonlyMap<MemberId, number>> {
-  for (let attempt = 1; ; attempt += 1) {
-    const requests = [...reachable].map(async ([id, endpoint]) => {
-      const hashed = await endpoint
-        .hashKv(revision, { timeoutMs: hashTimeoutMs })
-        .catch(() => null);
-      return hashed === null ? [] : [{ id, ...hashed }];
-    });
-    const answers = (await Promise.all(requests)).flat();
-    const latest = Math.max(...answers.map(({ compactRevision }) => compactRevision));
-    const sameCompaction = answers.filter(({ compactRevision }) => compactRevision === latest);
-    if (sameCompaction.length === answers.length || attempt === hashAttempts) {
-      return new Map(sameCompaction.map(({ id, hash }) => [id, hash]));
-    }
-  }
+  return { revision: revisions.length === 0 ? null : Math.min(...revisions), queried };
 }
 
 const unreachableView = {
@@ -140,7 +107,6 @@ const comparedFields = {
   leader: 'follow different leaders',
   members: 'have different member lists',
   version: 'run different versions of etcd',
-  hash: 'have different data at the same revision',
 } as const;
 
 /**
@@ -171,31 +137,12 @@ export function differencesOf(views: readonly MemberView[]): readonly string[] {
     const values = reported.map(([name, value]) => `${name}: ${value ?? 'unknown'}`).join('; ');
     return [`the members ${description} (${values})`];
   });
-  const unhashed = responding.filter(({ hash }) => hash === null).map(({ name }) => name);
   return [
     ...(unresponsive.length === 0
       ? []
       : [`${joinWithAnd(unresponsive)} ${unresponsive.length === 1 ? 'is' : 'are'} unreachable`]),
-    ...(unhashed.length === 0
-      ? []
-      : [
-          `the data of ${joinWithAnd(unhashed)} could not be read from this node, and was not ` +
-            'compared',
-        ]),
     ...differing,
-    ...minorityDataMessages(compareDataHashes(views)),
   ];
-}
-
-/** Says which member is most likely to have the wrong data. */
-function minorityDataMessages(verdict: DataVerdict): readonly string[] {
-  if (verdict.kind === 'disputed') {
-    return ['no majority of members has the same data, so e2d cannot tell which data is correct'];
-  }
-  if (verdict.kind !== 'differing') return [];
-  const { names, copies } = verdict;
-  const caveat = copies === undefined ? '' : `, ${describePossibleCopies(copies)}`;
-  return [`the data of ${joinWithAnd(names)} differs from the majority${caveat}`];
 }
 
 /** Returns a clause that explains why the majority's data may not be the correct data. */

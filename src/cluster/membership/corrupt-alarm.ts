@@ -9,7 +9,7 @@ import { healthyVoters, leaderStatus, memberName } from '../../../machines/quoru
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import type { CallOptions, EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
-import { compareMembers } from './compare-members.ts';
+import { compareData, type HashingDeps } from './compare-data.ts';
 import type { ClusterObservation, EtcdCluster } from './transfer-leadership.ts';
 
 interface Replacement {
@@ -27,12 +27,12 @@ interface Replacement {
  */
 export async function mustDisarmForReplace(
   { member, seen, isPaused, isDespiteMajority }: Replacement,
-  { own, endpoints }: EtcdCluster,
+  { own, ...deps }: EtcdCluster & HashingDeps,
   bounds: CallOptions,
 ): Promise<boolean> {
   if ((await corruptAlarms(own, bounds)).length === 0) return false;
   const name = memberName(member);
-  const { members } = await compareMembers(endpoints, [own.url]);
+  const { members } = await compareData(own.url, { ...deps, signal: bounds.signal });
   if (!isDespiteMajority && !isSuspect(name, members)) throw dataAgreesError(name, members);
   refuseDelayedRemoval(member, { ...seen, isPaused });
   refuseCorruptLeader(member, seen, members);

@@ -18,6 +18,7 @@ import {
   storeDepartureRequest,
 } from '../../adapters/etcd/e2d-keys/cluster-requests.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import type { HashingDeps } from './compare-data.ts';
 import { disarmCorruptAlarm, mustDisarmForReplace } from './corrupt-alarm.ts';
 import { refuseFailingJoin } from './join-check.ts';
 import { selectMember } from './select-member.ts';
@@ -107,7 +108,10 @@ function lastMemberError(name: string): E2dError {
 /** S27: runs the preflight. For a replacement, throws as `mustDisarmForReplace` does. */
 export async function checkDeparturePlan(
   plan: DeparturePlan,
-  { isDespiteMajority }: { readonly isDespiteMajority: boolean },
+  {
+    isDespiteMajority,
+    onHashing,
+  }: { readonly isDespiteMajority: boolean } & Pick<HashingDeps, 'onHashing'>,
   { etcd, endpoints, report, bounds }: ReachedCluster,
 ): Promise<CheckedDeparture> {
   const { member, seen, leaving } = plan;
@@ -115,7 +119,7 @@ export async function checkDeparturePlan(
   const replacement = { member, seen, isPaused, isDespiteMajority };
   const mustDisarm =
     leaving.mayReturn &&
-    (await mustDisarmForReplace(replacement, { own: etcd, endpoints }, bounds));
+    (await mustDisarmForReplace(replacement, { own: etcd, endpoints, onHashing }, bounds));
   const [, other = etcd] = [...seen.found].find(([id]) => id !== member.id) ?? [];
   return {
     ...plan,

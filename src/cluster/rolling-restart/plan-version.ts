@@ -21,7 +21,7 @@ import { requestDowngrade } from '../../adapters/etcd/client/downgrade.ts';
 import type { CallOptions, EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
 import { plainErrorOf } from '../../adapters/etcd/client/etcd-error.ts';
-import { compareMembers } from '../membership/compare-members.ts';
+import { compareData, type HashingDeps } from '../membership/compare-data.ts';
 import { probeCluster } from '../membership/transfer-leadership.ts';
 import { versionRefused } from './version-refused.ts';
 
@@ -42,7 +42,7 @@ export interface NoVersionPath extends Pick<VersionPlan, 'from' | 'to' | 'runnin
   readonly why: string;
 }
 
-interface PlanDeps {
+interface PlanDeps extends Pick<HashingDeps, 'onHashing'> {
   readonly etcd: EtcdEndpoint;
   readonly endpoints: EndpointPool;
   /** Intermediate versions that are already in this cache are preferred. Null for no cache. */
@@ -106,8 +106,9 @@ export function changeToVersion({
 /**
  * etcd compares data at startup, so one member with different data keeps the others from serving.
  */
-async function refuseDifferingData({ etcd, endpoints }: PlanDeps): Promise<void> {
-  const verdict = compareDataHashes((await compareMembers(endpoints, [etcd.url])).members);
+async function refuseDifferingData({ etcd, bounds, ...deps }: PlanDeps): Promise<void> {
+  const { members } = await compareData(etcd.url, { ...deps, signal: bounds.signal });
+  const verdict = compareDataHashes(members);
   if (verdict.kind === 'differing') {
     throw versionRefused(
       `the data of ${joinWithAnd(verdict.names)} differs from the majority. Run ` +

@@ -26,7 +26,14 @@ interface VersionRequest {
 
 /** Checks and requests an etcd version without an operator, as "e2d cluster set" would. */
 export async function requestVersion(
-  { own: etcd, endpoints, clock, host, gossip }: NodeResources<VersionHost>,
+  {
+    own: etcd,
+    endpoints,
+    clock,
+    host,
+    gossip,
+    onHashing = () => undefined,
+  }: NodeResources<VersionHost>,
   { version, by, isInstalled = false }: VersionRequest,
   signal: AbortSignal,
 ): Promise<void> {
@@ -34,7 +41,7 @@ export async function requestVersion(
   const { record } = await readClusterRequests(etcd, bounds);
   const { releases } = host;
   const cacheDir = releases?.cacheDir ?? null;
-  const plan = await planVersion(version, { etcd, endpoints, cacheDir, bounds });
+  const plan = await planVersion(version, { etcd, endpoints, cacheDir, bounds, onHashing });
   // No operator has seen or confirmed what a copy of the keys would lose.
   if ('why' in plan) throw versionRefused(plan.why);
   const { checksum } =

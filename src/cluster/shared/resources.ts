@@ -61,6 +61,8 @@ export interface NodeResources<HostType = unknown> {
   hooks?: LifecycleHookActors;
   /** One connection per client URL. */
   readonly endpoints: EndpointPool;
+  /** S36: logs that the members are about to be hashed. Absent where `endpoints` cannot hash. */
+  readonly onHashing?: (notice: string) => void;
   /** Reads the member list from a peer port. Absent in the simulation and in observe mode. */
   readonly probePeer?: (peerUrl: string, signal: AbortSignal) => Promise<MemberProbe>;
   /** Keeps this e2d's user registered in the cluster. Only set with `--etcd-user`. */

@@ -27,8 +27,9 @@ export const isReadOnlyMethod: Readonly<Record<Method, boolean>> = {
   roles: true,
   usersMark: true,
   watch: true,
-  hashKv: true,
   snapshot: true,
+  // S36: it changes nothing, but blocks the member's writes.
+  hashKv: false,
   addLearner: false,
   addMember: false,
   promote: false,
@@ -56,15 +57,17 @@ export const endpointMethods = [
 
 /**
  * Creates a pool of read-only endpoints. `onRefused` is called for every attempted write, even if
- * the caller ignores the error.
+ * the caller ignores the error. `mayHash` is for an operator's own check for corruption.
  */
 export function createReadOnlyPool(
   options: ConnectionOptions,
-  onRefused?: () => void,
+  { onRefused, mayHash }: { readonly onRefused?: () => void; readonly mayHash?: boolean } = {},
 ): EndpointPool {
-  return createEndpointPool(options, (url, endpointOptions) =>
-    readOnlyEndpoint(createEtcdEndpoint(url, endpointOptions), onRefused),
-  );
+  return createEndpointPool(options, (url, endpointOptions) => {
+    const endpoint = createEtcdEndpoint(url, endpointOptions);
+    const readOnly = readOnlyEndpoint(endpoint, onRefused);
+    return mayHash ? { ...readOnly, hashKv: endpoint.hashKv } : readOnly;
+  });
 }
 
 /** Wraps an endpoint so that it refuses every write. */

@@ -50,19 +50,13 @@ test('names the members that differ', () => {
     members: 'a, b, c',
     version: '3.6.14',
     revision: 9,
-    hash: 5,
+    hash: null,
   };
   const b = { ...view, name: 'b' };
   expect(differencesOf([view, b])).toEqual([]);
   const unreachable = { ...view, name: 'c', revision: null, leader: null, hash: null };
-  expect(differencesOf([view, { ...b, leader: 'b', hash: 6 }, unreachable])).toEqual([
+  expect(differencesOf([view, { ...b, leader: 'b' }, unreachable])).toEqual([
     'c is unreachable',
     'the members follow different leaders (a: a; b: b)',
-    'the members have different data at the same revision (a: 5; b: 6)',
-    'no majority of members has the same data, so e2d cannot tell which data is correct',
-  ]);
-  const withoutHash = [view, { ...b, hash: null }];
-  expect(differencesOf(withoutHash)).toEqual([
-    'the data of b could not be read from this node, and was not compared',
   ]);
 });

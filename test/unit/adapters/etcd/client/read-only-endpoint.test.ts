@@ -9,16 +9,7 @@ const names = Object.keys(createEtcdEndpoint('http://127.0.0.1:1')).filter(
 /** The only methods that an observer may call. */
 const readOnlyMethods = [
   ...['memberList', 'status', 'raftProgress', 'linearizableRead', 'serializableRead', 'get'],
-  ...[
-    'keySizes',
-    'countKeys',
-    'timeToLive',
-    'quotaUsage',
-    'transfers',
-    'versions',
-    'roles',
-    'hashKv',
-  ],
+  ...['keySizes', 'countKeys', 'timeToLive', 'quotaUsage', 'transfers', 'versions', 'roles'],
   'wasSentDatabase',
   'metrics',
   'commandLine',

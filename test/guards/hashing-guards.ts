@@ -1,0 +1,42 @@
+import type { Guard } from './guard.ts';
+
+const inComparison = (test: string) => ({
+  file: 'test/unit/cluster/membership/compare-members.test.ts',
+  test,
+});
+
+export const hashingGuards: readonly Guard[] = [
+  {
+    id: 'S36-one-member-at-a-time',
+    rule: 'S36',
+    guard: 'a check for corruption hashes one member at a time',
+    prevents: 'All members pause their writes at once.',
+    file: 'src/cluster/membership/compare-data.ts',
+    find: 'for (const member of due) await ask(member);',
+    without: 'await Promise.all(due.map(ask));',
+    caughtBy: inComparison('hashes one member at a time'),
+  },
+  {
+    id: 'S36-says-so',
+    rule: 'S36',
+    guard: 'a check for corruption says that it may pause writes',
+    prevents: 'An operator cannot tell why writes were slow.',
+    file: 'src/cluster/membership/compare-data.ts',
+    find: 'deps.onHashing(notice);',
+    without: '',
+    caughtBy: inComparison('hashes one member at a time'),
+  },
+  {
+    id: 'S36-read-only-endpoint',
+    rule: 'S36',
+    guard: 'a read-only endpoint refuses to hash',
+    prevents: 'An observing e2d or e2d backup stalls the writes of the cluster that it watches.',
+    file: 'src/adapters/etcd/client/read-only-endpoint.ts',
+    find: 'hashKv: false',
+    without: 'hashKv: true',
+    caughtBy: {
+      file: 'test/unit/adapters/etcd/client/read-only-endpoint.test.ts',
+      test: 'reaches etcd only if it is read-only',
+    },
+  },
+];
