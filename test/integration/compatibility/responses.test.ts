@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readFixture, releases } from '../../unit/compatibility/releases.ts';
 import { deadlineMs } from './clients.ts';
-import { brokenFields } from './fields.ts';
+import { brokenFields, type Fields } from './fields.ts';
 import { fieldsOf, type Response, Session } from './session.ts';
 
 // The newest recording contains every request of the older ones, in the same order. So each
@@ -16,12 +16,19 @@ const session = new Session();
 beforeAll(() => session.start(settings));
 afterAll(() => session.destroy());
 
+/** Every release returns null for a hash that etcd did not compute. Since S36, that is the rule. */
+function withNullHashes(fields: Fields): Fields {
+  const kept = Object.entries(fields).filter(([path]) => !path.includes('.hashKv.'));
+  const isHash = (path: string) => /\.(members\[\]\.hash|hashKv)$/.test(path);
+  return Object.fromEntries(kept.map(([path, was]) => [path, isHash(path) ? `${was}|null` : was]));
+}
+
 function differences(request: string, response: Response): string[] {
   return recordings.flatMap(({ release, requests }) => {
     const recorded = requests.find((one) => one.request === request);
     if (recorded === undefined) return [];
     const found = recorded.statuses.includes(response.status)
-      ? brokenFields(recorded.fields, fieldsOf(response, recorded.format))
+      ? brokenFields(withNullHashes(recorded.fields), fieldsOf(response, recorded.format))
       : [`status ${response.status}: ${response.stderr ?? response.body}`];
     return found.map((difference) => `${release}: ${difference}`);
   });
