@@ -64,6 +64,7 @@ const scenarioSchema: z.ZodType<Scenario, unknown> = z.object({
     bootstrapTimeoutMs: z.int().positive(),
     onExit: z.enum(['stop-etcd', 'keep-etcd']),
     gossipLabel: z.string().exactOptional(),
+    workload: z.enum(['unique', 'mixed']).exactOptional(),
     options: z
       .partialRecord(z.enum(optionNames), z.unknown())
       .transform((options) => options as Partial<OptionValues>)

@@ -1,4 +1,5 @@
-import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
+import type { EtcdEndpoint, Transaction } from '../../adapters/etcd/client/endpoint.ts';
+import { leaseSeconds, repeatedWriteAfter } from './repeated-writes.ts';
 import type { SeededRandom } from './seeded-random.ts';
 import type { World } from './world.ts';
 
@@ -9,8 +10,8 @@ const timeoutMs = 2_000;
 
 /** A client that writes keys sequentially, each to a random member. */
 export class Client {
-  /** The writes that were acknowledged to this client. */
-  readonly acknowledged: { readonly key: string; readonly value: string }[] = [];
+  /** The number of writes that were acknowledged to this client. */
+  acknowledged = 0;
   failures = 0;
   /** While set, the client writes nothing. */
   isIdle = false;
@@ -41,14 +42,24 @@ export class Client {
   }
 
   async #write(endpoint: EtcdEndpoint): Promise<void> {
-    this.#written += 1;
-    const [key, value] = [`${this.#keyPrefix}/${this.#written % 50}`, String(this.#written)];
     try {
-      await endpoint.put(key, value, { timeoutMs });
-      this.acknowledged.push({ key, value });
+      await endpoint.transact(await this.#nextWrite(endpoint), { timeoutMs });
+      this.acknowledged += 1;
     } catch {
       // The write was rejected, lost or timed out, so it was never acknowledged.
       this.failures += 1;
     }
+  }
+
+  async #nextWrite(endpoint: EtcdEndpoint): Promise<Transaction> {
+    if (this.#world.workload === 'mixed') {
+      const { revision } = await endpoint.status({ timeoutMs });
+      const grantLease = () => endpoint.grantLease(leaseSeconds, { timeoutMs });
+      const repeated = await repeatedWriteAfter(revision, grantLease);
+      if (repeated !== null) return repeated;
+    }
+    this.#written += 1;
+    const [key, value] = [`${this.#keyPrefix}/${this.#written % 50}`, String(this.#written)];
+    return { conditions: [], success: [{ kind: 'put', key, value }] };
   }
 }

@@ -42,9 +42,33 @@ function drawWithoutRollout(seed: number, kinds: readonly FaultKind[]): Scenario
   const withChanges = drawContinuousBackup(random, scenario, kinds);
   const choice = { size: draft.size, drawn: kinds };
   const added = [...drawDamage(random, choice), ...drawAdoption(random, withChanges, choice)];
-  const faults = [...withChanges.faults, ...added].sort((a, b) => a.atMs - b.atMs);
+  const faults = [
+    ...withChanges.faults,
+    ...added,
+    ...drawHiddenRollbacks(random, withChanges, choice),
+  ].sort((a, b) => a.atMs - b.atMs);
   const drawn = { ...withChanges, faults };
   return { ...drawn, ...(drawSecondDeployment(seed, drawn.draft) ?? drawGroup(drawn)) };
+}
+
+/** An outage of the backup store lets a reverted cluster pass the stored revision unnoticed. */
+function drawHiddenRollbacks(
+  random: SeededRandom,
+  { draft, faults }: Scenario,
+  { drawn }: DrawOptions,
+): readonly Fault[] {
+  if (!draft.snapshots?.changes || !drawn.includes('store-down')) return [];
+  return faults
+    .filter(({ kind }) => kind === 'cluster-rolled-back' && random.chance(0.5))
+    .map(
+      (fault): Fault => ({
+        ...fault,
+        kind: 'store-down',
+        atMs: fault.atMs + fault.forMs,
+        forMs: fault.forMs + 10_000,
+      }),
+    )
+    .filter(({ atMs, forMs }) => atMs + forMs <= healAtMs);
 }
 
 function drawDamage(random: SeededRandom, { size, drawn }: DrawOptions): readonly Fault[] {
@@ -102,6 +126,7 @@ function drawClusterSettings(random: SeededRandom): ClusterSettings {
     bootstrapTimeoutMs: random.pick([20_000, 60_000, 1_800_000]),
     onExit: random.pick(['stop-etcd', 'keep-etcd']),
     snapshots: random.chance(0.6) ? drawSnapshots(random) : null,
+    workload: 'mixed',
   };
 }
 

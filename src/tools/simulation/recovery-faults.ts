@@ -198,7 +198,7 @@ function foreignMeta(takenAt: string): StoredBody {
 const foreignContent = withHash({
   clusterId: 'f0f0',
   revision: 999_999,
-  keys: [['theirs', { value: '1', createRevision: 2, modRevision: 2, leaseId: null }]],
+  keys: [['theirs', { value: '1', createRevision: 2, modRevision: 2, version: 1, leaseId: null }]],
   leases: [],
   writes: ['theirs\n1'],
 });

@@ -113,7 +113,7 @@ export async function runScenario(scenario: Scenario): Promise<ScenarioResult> {
       : null;
   replay.finish({ time: world.time, machines: [...world.destroyed, ...world.machines] });
   const violations = [...found(), ...(second?.violations ?? [])];
-  trace.note(world, `${client.acknowledged.length} acknowledged, ${client.failures} not`);
+  trace.note(world, `${client.acknowledged} acknowledged, ${client.failures} not`);
   return {
     seed,
     size: draft.size,
@@ -122,7 +122,7 @@ export async function runScenario(scenario: Scenario): Promise<ScenarioResult> {
     faults: schedule.injected,
     virtualMs: world.time.nowMs(),
     steps: trace.steps,
-    acknowledged: client.acknowledged.length,
+    acknowledged: client.acknowledged,
     isWell: liveness.isWell,
     stands: liveness.stands,
     outcome: outcomeOf(repaired, leastLoss),

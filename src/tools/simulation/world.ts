@@ -17,6 +17,7 @@ import type { WorldEvent } from './events.ts';
 import { GossipNetwork } from './gossip-network.ts';
 import { Links } from './links.ts';
 import type { SharedWorld } from './machine.ts';
+import type { Workload } from './repeated-writes.ts';
 import { SeededRandom } from './seeded-random.ts';
 import type { SimulatedE2dProcess } from './simulated-e2d-process.ts';
 import { type ProcessWatcher, SimulatedMachine } from './simulated-machine.ts';
@@ -35,6 +36,8 @@ export interface ClusterSettings {
   readonly gossipLabel?: string;
   /** Null if no backup store is configured. */
   readonly snapshots: SnapshotSettings | null;
+  /** `unique` if absent. */
+  readonly workload?: Workload;
   /** Values of any other options, by flag name. The rest have their defaults. */
   readonly options?: Partial<OptionValues>;
 }
@@ -142,6 +145,10 @@ export class World implements SharedWorld {
       this.etcd.linksChanged();
     };
     this.addMachines();
+  }
+
+  get workload(): Workload {
+    return this.#settings.workload ?? 'unique';
   }
 
   #worldAt(host: string | undefined): World {

@@ -1,4 +1,6 @@
 import type { DrawnFault } from '../drawn-fault.ts';
+import type { Command } from '../etcd/commands.ts';
+import { hasRepeatedValues } from '../repeated-writes.ts';
 import {
   bumpedData,
   type ClusterData,
@@ -41,12 +43,19 @@ function tokenAfter({ token }: ClusterData, { atMs }: DrawnFault): string {
   return atMs % 2 === 0 ? token : `token-${atMs}`;
 }
 
-/** Other writes take the place of the last ones, up to the same revision, Raft index and term. */
+function isUniqueWrite(command: Command): boolean {
+  return (
+    command.kind === 'transaction' &&
+    !command.transaction.success.some(({ key }) => hasRepeatedValues(key))
+  );
+}
+
+/** Other writes replace the last unique ones, up to the same revision, Raft index and term. */
 function rewritten(data: ClusterData, drawn: DrawnFault, site: Site): ClusterData {
   const kept = earlier(data, drawn);
   const commands = data.log
     .slice(kept.log.length)
-    .map(({ command }) => (command.kind === 'transaction' ? site.nextWrite() : command));
+    .map(({ command }) => (isUniqueWrite(command) ? site.nextWrite() : command));
   return withCommands({ ...kept, term: data.term }, commands);
 }
 

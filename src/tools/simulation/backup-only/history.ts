@@ -72,7 +72,9 @@ export function eventsText(events: readonly StoredEvent[]): string {
 
 function keysText(keys: Keyspace['keys']): string {
   return keys
-    .map(([key, one]) => `${key}=${one.value} ${one.createRevision} ${one.modRevision}`)
+    .map(([key, one]) =>
+      [key, one.value, one.createRevision, one.modRevision, one.version, one.leaseId].join(),
+    )
     .sort()
     .join('\n');
 }

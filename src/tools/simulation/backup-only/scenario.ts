@@ -29,6 +29,7 @@ export function drawBackupScenario(seed: number): BackupScenario {
     verifyIntervalMs: random.pick([20_000, 60_000]),
     keepMs: random.pick([20_000, 60_000, 3_600_000, 3_600_000]),
     keepCount: random.pick([null, 2, 3]),
+    workload: 'mixed',
   };
   const faults: BackupFault[] = [];
   for (let left = random.integer(3, 9); left > 0; left -= 1) {

@@ -1,4 +1,5 @@
 import type { SnapshotConfig } from '../../../base/config/node-config.ts';
+import type { Workload } from '../repeated-writes.ts';
 import { snapshotConfigOf } from '../world.ts';
 
 /** The cluster of a scenario, and the flags of every `e2d backup` in it. */
@@ -13,6 +14,8 @@ export interface BackupSettings {
   /** The age at which snapshots and change logs expire. */
   readonly keepMs: number;
   readonly keepCount: number | null;
+  /** `unique` if absent. */
+  readonly workload?: Workload;
 }
 
 /** Without a change log, only a snapshot can store the last writes before a run ends. */

@@ -1,6 +1,8 @@
+import type { LeaseId } from '../../../adapters/etcd/client/endpoint.ts';
 import type { Command } from '../etcd/commands.ts';
 import type { EtcdWorld } from '../etcd/world.ts';
 import { Links } from '../links.ts';
+import { leaseSeconds, repeatedWriteAfter, type Workload } from '../repeated-writes.ts';
 import type { SeededRandom } from '../seeded-random.ts';
 import type { VirtualTime } from '../virtual-time.ts';
 import { Cluster } from './cluster.ts';
@@ -26,12 +28,18 @@ export class Site {
   acknowledged = 0;
   readonly #world: EtcdWorld;
   readonly #random: SeededRandom;
+  readonly #workload: Workload;
   #writeCount = 0;
 
-  constructor(time: VirtualTime, random: SeededRandom, options: SiteOptions) {
+  constructor(
+    time: VirtualTime,
+    random: SeededRandom,
+    options: SiteOptions & { readonly workload: Workload },
+  ) {
     const links = new Links(random.fork());
     this.name = options.name;
     this.links = links;
+    this.#workload = options.workload;
     this.#random = random;
     this.#world = {
       clock: time,
@@ -73,6 +81,17 @@ export class Site {
 
   async #write(): Promise<void> {
     const member = this.#random.integer(0, this.cluster.data.hosts.length - 1);
-    if (await this.cluster.propose(this.nextWrite(), member)) this.acknowledged += 1;
+    const transaction =
+      this.#workload === 'mixed' &&
+      (await repeatedWriteAfter(this.cluster.history.revision, () => this.#grantLease(member)));
+    const command: Command = transaction ? { kind: 'transaction', transaction } : this.nextWrite();
+    if (await this.cluster.propose(command, member)) this.acknowledged += 1;
+  }
+
+  /** If this fails, etcd rejects the write that uses the lease. */
+  async #grantLease(member: number): Promise<LeaseId> {
+    const leaseId = String(this.#random.integer(1, 2 ** 31));
+    await this.cluster.propose({ kind: 'grantLease', leaseId, ttlSeconds: leaseSeconds }, member);
+    return leaseId;
   }
 }

@@ -77,7 +77,10 @@ export class BackupWorld {
   }
 
   addSite(options: SiteOptions): Site {
-    const site = new Site(this.time, this.random.fork(), options);
+    const site = new Site(this.time, this.random.fork(), {
+      ...options,
+      workload: this.settings.workload ?? 'unique',
+    });
     this.sites.push(site);
     return site;
   }

@@ -21,11 +21,12 @@ export interface ConfigChangeEvent {
   readonly lagEntries: number | null;
 }
 
-/** A write that was acknowledged to its caller. `value` is null when the key was deleted. */
+/** A write that was acknowledged to its caller. */
 export interface AcknowledgedWrite {
   readonly clusterId: ClusterId;
   readonly revision: Revision;
   readonly key: string;
+  /** Identifies the write. Null if the key was deleted, or if its values repeat. */
   readonly value: string | null;
   readonly atMs: number;
 }

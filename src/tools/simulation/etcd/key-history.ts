@@ -64,8 +64,7 @@ export class KeyHistory {
 function eventOf({ key: name, stored }: Change): StoredEvent {
   const key = Buffer.from(name);
   if (stored === null) return { kind: 'delete', key };
-  const { value, createRevision, leaseId } = stored;
+  const { value, createRevision, version, leaseId } = stored;
   const lease = leaseId === null ? {} : { leaseId };
-  // The versions of keys are not modelled.
-  return { kind: 'put', key, value: Buffer.from(value), createRevision, version: 1, ...lease };
+  return { kind: 'put', key, value: Buffer.from(value), createRevision, version, ...lease };
 }

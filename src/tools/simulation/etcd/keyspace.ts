@@ -6,6 +6,8 @@ export interface StoredValue {
   readonly value: string;
   readonly createRevision: number;
   readonly modRevision: number;
+  /** The number of puts since the key was created. */
+  readonly version: number;
   readonly leaseId: LeaseId | null;
 }
 

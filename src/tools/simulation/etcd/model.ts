@@ -1,6 +1,7 @@
 import type { ClusterId, Member, MemberId } from '../../../../machines/facts.ts';
 import { isSameAddress } from '../../../../machines/quorum.ts';
 import type { EtcdEndpoint, LeaseId } from '../../../adapters/etcd/client/endpoint.ts';
+import { hasRepeatedValues } from '../repeated-writes.ts';
 import { Caller, type Listener } from './caller.ts';
 import type { DataDir, EtcdDisk } from './disk.ts';
 import { allLogsOf, electableLog, latestMembers, logsOf, replayLog } from './durability.ts';
@@ -130,7 +131,10 @@ export class EtcdModel {
       url: clientUrl,
       listenerAt: (url) => this.listenerAt(url),
       nextLeaseId: () => this.#nextLeaseId(),
-      onAcknowledged: (writes) => this.#acknowledged.push(...writes),
+      onAcknowledged: (writes) =>
+        this.#acknowledged.push(
+          ...writes.map((one) => (hasRepeatedValues(one.key) ? { ...one, value: null } : one)),
+        ),
     });
   }
 

@@ -128,7 +128,7 @@ export class StateMachine {
   #revoke(leaseId: LeaseId): ApplyResult | EtcdError {
     const lease = this.leases.get(leaseId);
     if (lease === undefined) return leaseNotFound();
-    const written = [...lease.keys].map((key) => ({ key, value: null }));
+    const written = [...lease.keys].sort().map((key) => ({ key, value: null }));
     this.leases.delete(leaseId);
     for (const { key } of written) this.#set(key, null, this.revision + 1);
     if (written.length > 0) this.revision += 1;
@@ -176,7 +176,12 @@ export class StateMachine {
         this.#detach(key, stored);
         if (leaseId !== null) this.leases.get(leaseId)?.keys.add(key);
         const createRevision = stored?.createRevision ?? revision;
-        this.#set(key, { value, createRevision, modRevision: revision, leaseId }, revision);
+        const version = (stored?.version ?? 0) + 1;
+        this.#set(
+          key,
+          { value, createRevision, modRevision: revision, version, leaseId },
+          revision,
+        );
         written.push({ key, value });
         return [];
       }

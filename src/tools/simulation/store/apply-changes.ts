@@ -61,8 +61,8 @@ export function applyChanges(base: Keyspace, changes: readonly StoredRevision[])
       const key = textOf(event.key);
       if (event.kind === 'delete') keys.delete(key);
       else {
-        const { value, createRevision, leaseId = null } = event;
-        keys.set(key, { value: textOf(value), createRevision, modRevision, leaseId });
+        const { value, createRevision, version, leaseId = null } = event;
+        keys.set(key, { value: textOf(value), createRevision, modRevision, version, leaseId });
       }
     }
   }

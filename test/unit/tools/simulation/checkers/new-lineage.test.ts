@@ -90,7 +90,7 @@ test('a cluster keeps its lineage if it cannot rewrite a deleted record', async 
 test('an e2d key that was not cleared violates S5', async () => {
   const { run, clusterId, origin } = await restored();
   const { keyspace } = origin;
-  const left = { value: 'n1', createRevision: 2, modRevision: 2, leaseId: null };
+  const left = { value: 'n1', createRevision: 2, modRevision: 2, version: 1, leaseId: null };
   const keys = [...keyspace.keys, ['/_e2dleft', left] as const];
   // The key was not cleared, because it is outside the range that the transaction deletes.
   rewrite(run.world, { ...origin, keyspace: { ...keyspace, keys } });
