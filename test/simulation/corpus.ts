@@ -65,6 +65,7 @@ const scenarioSchema: z.ZodType<Scenario, unknown> = z.object({
     onExit: z.enum(['stop-etcd', 'keep-etcd']),
     gossipLabel: z.string().exactOptional(),
     workload: z.enum(['unique', 'mixed']).exactOptional(),
+    scanMs: z.int().nonnegative().exactOptional(),
     options: z
       .partialRecord(z.enum(optionNames), z.unknown())
       .transform((options) => options as Partial<OptionValues>)

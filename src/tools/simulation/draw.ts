@@ -47,7 +47,8 @@ function drawWithoutRollout(seed: number, kinds: readonly FaultKind[]): Scenario
     ...added,
     ...drawHiddenRollbacks(random, withChanges, choice),
   ].sort((a, b) => a.atMs - b.atMs);
-  const drawn = { ...withChanges, faults };
+  const scanMs = new SeededRandom(seed).fork().pick([20, 20, 3_000]);
+  const drawn = { seed, draft: { ...withChanges.draft, scanMs }, faults };
   return { ...drawn, ...(drawSecondDeployment(seed, drawn.draft) ?? drawGroup(drawn)) };
 }
 

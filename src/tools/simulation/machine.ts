@@ -27,6 +27,8 @@ export interface SharedWorld {
   readonly etcd: EtcdModel;
   /** The backup store of all machines, or null if none is configured. */
   readonly store: SimulatedStore | null;
+  /** How long it takes to read a whole database from etcd. */
+  readonly scanMs: number;
   /** Clusters that an operator declared lost, and asked e2d to rebuild. */
   readonly replaced: ReadonlySet<ClusterId>;
   /** Tells whether another cluster of ours first ran after this one. */
@@ -128,6 +130,6 @@ export interface StoreProcess extends Omit<E2dProcess, 'machine'> {
   readonly machine: Pick<Machine, 'address' | 'random' | 'knownStore'> & {
     readonly identity: Pick<Identity, 'lineage'> | null;
     readonly disk: Pick<EtcdDisk, 'full'>;
-    readonly world: Pick<SharedWorld, 'time'>;
+    readonly world: Pick<SharedWorld, 'time' | 'scanMs'>;
   };
 }

@@ -36,6 +36,8 @@ export interface ClusterSettings {
   readonly gossipLabel?: string;
   /** Null if no backup store is configured. */
   readonly snapshots: SnapshotSettings | null;
+  /** How long it takes to read a whole database from etcd. 0 if absent. */
+  readonly scanMs?: number;
   /** `unique` if absent. */
   readonly workload?: Workload;
   /** Values of any other options, by flag name. The rest have their defaults. */
@@ -94,6 +96,7 @@ export class World implements SharedWorld {
   /** When an operator last deleted keys, possibly including e2d's own. */
   keysDeletedAtMs: number | null = null;
   hasCertificates = false;
+  scanMs: number;
   /** The CA rotation phase, or null if there is no rotation. */
   rotationPhase: RotationPhase | null = null;
   readonly #settings: ClusterSettings;
@@ -115,6 +118,7 @@ export class World implements SharedWorld {
     this.time = original?.time ?? new VirtualTime();
     this.random = new SeededRandom(seed);
     this.#settings = settings;
+    this.scanMs = settings.scanMs ?? 0;
     this.#watchers = watchers;
     this.links = original?.links ?? new Links(this.random.fork());
     this.network = original?.network ?? new GossipNetwork(this.time, this.links);

@@ -11,11 +11,9 @@ import type { CrashPoint, StoreProcess } from '../machine.ts';
 import { ProcessTime } from '../process-time.ts';
 import { simulatedBackupHost } from '../store/simulated-backup-host.ts';
 import type { SimulatedStore } from '../store/simulated-store.ts';
-import { StoreAccess } from '../store/store-access.ts';
 import type { Trace } from '../trace.ts';
 import type { Cluster } from './cluster.ts';
 import { connect } from './connection.ts';
-import { encodeWithSegments } from './segment-bytes.ts';
 
 /** A machine as `e2d backup` sees it. */
 export type BackupProcessHost = StoreProcess['machine'] & {
@@ -52,10 +50,9 @@ export class BackupProcess implements StoreProcess {
     this.time = new ProcessTime(world.time);
     const startValues = { nonce: random.hexadecimal(16), jitter: random.next() };
     this.settings = backupOnlySettings(target, startValues);
-    const access = new StoreAccess(this, world.store, encodeWithSegments);
     const log = (...args: unknown[]) => world.trace.note(world, `${machine.name} ${args.at(-1)}`);
     this.#parts = composeBackupOnly(target, {
-      host: simulatedBackupHost(this, world.store, access),
+      host: simulatedBackupHost(this, world.store),
       dial: async (url) => this.#dial(url),
       log: { info: log, warn: log },
       resumePoint: {

@@ -35,7 +35,8 @@ export function drawBackupScenario(seed: number): BackupScenario {
   for (let left = random.integer(3, 9); left > 0; left -= 1) {
     faults.push(drawFault(random, backup.size, faults.at(-1)));
   }
-  return { seed, backup, faults: faults.sort((a, b) => a.atMs - b.atMs) };
+  const scanMs = random.pick([20, 20, 4_000]);
+  return { seed, backup: { ...backup, scanMs }, faults: faults.sort((a, b) => a.atMs - b.atMs) };
 }
 
 /** Half of the faults begin during the previous one, such as a restore while e2d is stopped. */

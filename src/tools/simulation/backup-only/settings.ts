@@ -14,6 +14,8 @@ export interface BackupSettings {
   /** The age at which snapshots and change logs expire. */
   readonly keepMs: number;
   readonly keepCount: number | null;
+  /** How long it takes to read a whole database from etcd. 0 if absent. */
+  readonly scanMs?: number;
   /** `unique` if absent. */
   readonly workload?: Workload;
 }

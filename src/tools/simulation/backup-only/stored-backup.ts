@@ -13,7 +13,6 @@ import { SeededRandom } from '../seeded-random.ts';
 import { applyChanges } from '../store/apply-changes.ts';
 import { SimulatedStore } from '../store/simulated-store.ts';
 import { StoreAccess } from '../store/store-access.ts';
-import { encodeWithSegments } from './segment-bytes.ts';
 import type { BackupWorld } from './world.ts';
 
 /** Returns the requester of a command, with or without `--lineage`. */
@@ -33,7 +32,7 @@ export function openBackup(world: BackupWorld): Promise<BackupReader> {
     time: new ProcessTime(world.time),
     reach: (action) => action(),
   };
-  const catalogue = new Catalogue(new StoreAccess(command, copy, encodeWithSegments));
+  const catalogue = new Catalogue(new StoreAccess(command, copy));
   return BackupReader.open({ catalogue, keys: [] }, new AbortController());
 }
 

@@ -72,6 +72,10 @@ export class BackupWorld {
     return this.sites.some((site) => site !== this.original && site !== this.stranger);
   }
 
+  get scanMs(): number {
+    return this.settings.scanMs ?? 0;
+  }
+
   hostsIn(subnet: number): readonly string[] {
     return Array.from({ length: this.settings.size }, (_, at) => `10.0.${subnet}.${at + 1}`);
   }

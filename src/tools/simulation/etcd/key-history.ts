@@ -12,6 +12,13 @@ interface Change {
   readonly stored: StoredValue | null;
 }
 
+/** Every version of a key that a database has at a revision, oldest first. */
+export interface KeptHistory {
+  readonly changes: readonly Change[];
+  readonly compactedAt: number;
+  readonly revision: number;
+}
+
 /** The changes of keys since the last compaction, for watches and hashes. */
 export class KeyHistory {
   #changes: Change[] = [];
@@ -41,6 +48,13 @@ export class KeyHistory {
     return { revision, compactRevision: this.#compactedAt || -1, hash };
   }
 
+  keptAt(revision: number): KeptHistory {
+    const base = [...this.#base]
+      .map(([key, stored]) => ({ revision: stored.modRevision, key, stored }))
+      .sort((a, b) => a.revision - b.revision);
+    return { changes: [...base, ...this.#changes], compactedAt: this.#compactedAt, revision };
+  }
+
   compact(revision: number): void {
     this.#compactedAt = revision;
     for (const { key, stored } of this.#changes.filter((change) => change.revision < revision)) {
@@ -61,7 +75,7 @@ export class KeyHistory {
   }
 }
 
-function eventOf({ key: name, stored }: Change): StoredEvent {
+export function eventOf({ key: name, stored }: Change): StoredEvent {
   const key = Buffer.from(name);
   if (stored === null) return { kind: 'delete', key };
   const { value, createRevision, version, leaseId } = stored;

@@ -1,5 +1,7 @@
 import type { SnapshotStream } from '../../../adapters/etcd/client/endpoint.ts';
+import { EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import { type DataDir, lastIndex } from './disk.ts';
+import type { KeptHistory } from './key-history.ts';
 import { databaseOf, type Keyspace, withHash } from './keyspace.ts';
 import type { RaftMember } from './member.ts';
 import { StateMachine } from './state-machine.ts';
@@ -30,9 +32,25 @@ export function keyspaceOnDisk(data: DataDir): Keyspace {
   return keyspaceOf({ clusterId: data.clusterId, machine, data, applied: lastIndex(data) });
 }
 
-export function streamOf(member: AppliedLog): SnapshotStream {
+/** Old versions of keys are kept out of a database's bytes, because only a scan needs them. */
+const histories = new WeakMap<ArrayBufferLike, KeptHistory>();
+
+export function historyIn({ buffer }: Uint8Array): KeptHistory | undefined {
+  return histories.get(buffer);
+}
+
+/** The stream fails if the member's process exits before it has been read. */
+export function streamOf(
+  member: AppliedLog & Partial<Pick<RaftMember, 'process'>>,
+): SnapshotStream {
   const database = databaseOf(keyspaceOf(member));
-  return { totalBytes: database.length, chunks: asOneChunk(database) };
+  histories.set(database.buffer, member.machine.history.keptAt(member.machine.revision));
+  async function* chunks() {
+    yield database;
+    if (member.process?.isRunning === false)
+      throw new EtcdError('unavailable', 'The connection was closed.');
+  }
+  return { totalBytes: database.length, chunks: chunks() };
 }
 
 export async function* asOneChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array> {

@@ -3,9 +3,7 @@ import { storeIdentityVerifier } from '../../../cluster/backup/listing/store-ide
 import type { E2dProcess } from '../machine.ts';
 import { ProcessTime } from '../process-time.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
-import { readChangeLogRange } from '../store/apply-changes.ts';
 import { simulatedBackupHost } from '../store/simulated-backup-host.ts';
-import { StoreAccess } from '../store/store-access.ts';
 
 /** Returns what a command can reach when the operator runs it on this machine. */
 export function commandEnvironmentOn(machine: SimulatedMachine) {
@@ -22,14 +20,7 @@ export function commandEnvironmentOn(machine: SimulatedMachine) {
       const snapshots = await openSnapshots(machine.config.snapshots, (url) =>
         storeIdentityVerifier({ url, record, onProblem: () => undefined, isVisitor: true }),
       );
-      const backup = await BackupReader.open(snapshots, { signal });
-      // A preview reads changes if its point is inside a segment, and segments have no bytes here.
-      const access = new StoreAccess(e2dProcess, store);
-      const read = (key: string) => access.read(key, { signal });
-      backup.changes = async function* (ranges) {
-        for (const range of ranges) yield* await readChangeLogRange(range, backup, read);
-      };
-      return backup;
+      return BackupReader.open(snapshots, { signal });
     },
   };
 }

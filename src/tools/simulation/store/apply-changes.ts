@@ -1,53 +1,8 @@
-import type { Segment, StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
-import type { ChangeRange } from '../../../../machines/backup/planner/types.ts';
-import { DamagedSegmentError } from '../../../cluster/backup/change-log/segments/change-log-errors.ts';
-import { eventLine } from '../../../cluster/backup/change-log/segments/event-lines.ts';
-import { RunningHash } from '../../../cluster/backup/change-log/segments/running-hash.ts';
-import type { BackupReader } from '../../../cluster/backup/listing/backup-reader.ts';
+import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
 import { type Keyspace, withHash } from '../etcd/keyspace.ts';
 import { writeName } from '../etcd/writes.ts';
-import type { StoredBody } from './stored-snapshot.ts';
 
 const defaultLeaseSeconds = 60;
-
-/**
- * Reads the changes of one range of a restore plan. Throws `E2D_CHAIN_BROKEN` like the real reader.
- */
-export async function readChangeLogRange(
-  { snapshotId, chain, first, last }: ChangeRange,
-  backup: BackupReader,
-  read: (key: string) => Promise<StoredBody>,
-): Promise<readonly StoredRevision[]> {
-  const start = backup.contents.logs.get(snapshotId)?.start;
-  const checksums = new Map(chain.points.map(({ revision, mark }) => [revision, mark]));
-  const neededSegments = chain.segments.filter(
-    (segment) => segment.last >= first && segment.first <= last,
-  );
-  let hash =
-    start && neededSegments[0]?.first === start.revision + 1 ? RunningHash.from(start, null) : null;
-  const damagedSegmentError = ({ key, first: from }: Segment) =>
-    new DamagedSegmentError({
-      safe: from - 1,
-      last: chain.last,
-      what: `${key} cannot be used`,
-      condition: 'damaged',
-    });
-  const bodies = await Promise.all(neededSegments.map(({ key }) => read(key)));
-  const changes = neededSegments.flatMap((segment, at) => {
-    const body = bodies[at];
-    if (body?.kind !== 'segment' || body.isCut) throw damagedSegmentError(segment);
-    hash ??= new RunningHash({ revision: segment.first - 1, digest: body.before });
-    if (body.before !== hash.digest) throw damagedSegmentError(segment);
-    for (const { revision, events } of body.changes) {
-      for (const event of events) hash.add(revision, eventLine(event));
-      hash.seal();
-      if ((checksums.get(revision) ?? hash.point.mark) !== hash.point.mark)
-        throw damagedSegmentError(segment);
-    }
-    return body.changes;
-  });
-  return changes.filter(({ revision }) => revision >= first && revision <= last);
-}
 
 /** Replays the changes that a keyspace lacks. The keyspace may be newer than its record says. */
 export function applyChanges(base: Keyspace, changes: readonly StoredRevision[]): Keyspace {

@@ -10,6 +10,7 @@ import {
   toStoredRestoreTest,
 } from '../../../cluster/backup/listing/snapshot-record.ts';
 import { keyspaceIn } from '../etcd/keyspace.ts';
+import { encodeSegment } from './segment-bytes.ts';
 import { type StoredBody, segmentBytes } from './stored-snapshot.ts';
 
 /** Decodes what e2d uploads, so that faults and checkers can work with its content. */
@@ -27,8 +28,9 @@ export function decodeObject(key: string, bytes: Buffer): StoredBody {
   return { kind: 'text', text };
 }
 
-/** Encodes a small object for download. A simulated restore reads the others in decoded form. */
-export function encodeObject(body: StoredBody): Buffer {
+/** Encodes an object for download. A simulated restore reads snapshots in decoded form. */
+export function encodeObject(body: StoredBody, key: string): Buffer {
+  if (body.kind === 'segment') return encodeSegment(body, key);
   if (body.kind === 'text') return Buffer.from(body.text);
   if (body.kind === 'record') return Buffer.from(JSON.stringify(body.record));
   if (body.kind === 'proof') return Buffer.from(JSON.stringify(toStoredRestoreTest(body.proof)));

@@ -8,11 +8,11 @@ import { dataKey } from '../../../cluster/backup/listing/layout.ts';
 import { Catalogue } from '../../../cluster/backup/listing/read-catalogue.ts';
 import { StoreManager } from '../../../cluster/backup/manager.ts';
 import { reportedRestoreTest } from '../../../cluster/backup/reports/restore-test-status.ts';
-import type { SaveEnvironment } from '../../../cluster/backup/snapshots/save-snapshot.ts';
 import { revisionOf } from '../../../cluster/backup/store-watch.ts';
 import { storeRestoreTestResult } from '../../../cluster/restore/restore-test-entry.ts';
 import { imageVersions } from '../images/etcd-image.ts';
 import type { E2dProcess, StoreProcess } from '../machine.ts';
+import { simulatedScan } from './simulated-scan.ts';
 import { SimulatedSegments } from './simulated-segments.ts';
 import type { SimulatedStore } from './simulated-store.ts';
 import { StoreAccess } from './store-access.ts';
@@ -40,11 +40,8 @@ export function storeManagerOf(
   });
 }
 
-export function simulatedBackupHost(
-  e2dProcess: StoreProcess,
-  store: SimulatedStore,
-  access = new StoreAccess(e2dProcess, store),
-): BackupHost {
+export function simulatedBackupHost(e2dProcess: StoreProcess, store: SimulatedStore): BackupHost {
+  const access = new StoreAccess(e2dProcess, store);
   const { machine, time: clock } = e2dProcess;
   return {
     clock,
@@ -76,8 +73,13 @@ export function simulatedBackupHost(
   };
 }
 
-export function saveEnvironmentOf({ machine, time }: StoreProcess): SaveEnvironment {
-  return { timers: time, randomSuffix: () => machine.random.hexadecimal(6) };
+export function saveEnvironmentOf(e2dProcess: StoreProcess) {
+  const { machine, time } = e2dProcess;
+  return {
+    timers: time,
+    randomSuffix: () => machine.random.hexadecimal(6),
+    scan: simulatedScan(e2dProcess),
+  };
 }
 
 /** Stands in for the etcd that a real restore test starts. */

@@ -22,7 +22,7 @@ import { askAllPorts } from '../../../cluster/restore/running-original.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { keyspaceOnDisk } from '../etcd/keyspace-stream.ts';
 import type { E2dProcess } from '../machine.ts';
-import { applyChanges, readChangeLogRange } from './apply-changes.ts';
+import { applyChanges } from './apply-changes.ts';
 import { StoreAccess } from './store-access.ts';
 
 interface RestoreContext {
@@ -142,14 +142,14 @@ async function fetchContent(
   backup: BackupReader,
   context: RestoreContext,
 ): Promise<Keyspace> {
-  const read = (key: string) => accessOf(context).read(key, context);
-  const body = await read(dataKey(entry.id));
+  const body = await accessOf(context).read(dataKey(entry.id), context);
   if (body.kind !== 'data' || body.damage !== null) {
     throw new E2dError(`${entry.id} is damaged.`, { code: 'E2D_SNAPSHOT_CORRUPT' });
   }
   if (ranges.length === 0) return body.keyspace;
-  const changes = await Promise.all(ranges.map((range) => readChangeLogRange(range, backup, read)));
-  return applyChanges(body.keyspace, changes.flat());
+  const changes = [];
+  for await (const change of backup.changes(ranges)) changes.push(change);
+  return applyChanges(body.keyspace, changes);
 }
 
 async function refuseWhileMembersAnswer(

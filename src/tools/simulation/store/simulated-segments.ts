@@ -13,7 +13,7 @@ import type { StoreProcess } from '../machine.ts';
 import type { StoreAccess } from './store-access.ts';
 import { type StoredSegment, segmentBytes } from './stored-snapshot.ts';
 
-/** The segments of one e2d process. Their changes are kept as objects and never serialized. */
+/** The segments of one e2d process. Their changes are kept as objects until they are read. */
 export class SimulatedSegments implements SegmentFiles {
   readonly #process: StoreProcess;
   readonly #access: StoreAccess;
@@ -42,12 +42,19 @@ export class SimulatedSegments implements SegmentFiles {
         changes.push(change);
         for (const event of change.events) hash.add(change.revision, eventLine(event));
       },
-      close: async () => {
+      close: async (proof) => {
         const seenMs = changes.at(-1)?.seen.toMs ?? 0;
         hash.seal();
         const { revision: last, mark: after } = hash.point;
         const closedAtMs = world.time.nowMs();
-        this.#closed.set(path, { kind: 'segment', before, changes, closedAtMs, isCut: false });
+        this.#closed.set(path, {
+          kind: 'segment',
+          before,
+          changes,
+          proof,
+          closedAtMs,
+          isCut: false,
+        });
         const name = { first: from.revision + 1, last, before: from.mark, after, seenMs };
         return { path, name, sizeBytes: segmentBytes };
       },

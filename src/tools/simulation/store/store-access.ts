@@ -16,8 +16,6 @@ import { decodeObject, encodeObject } from './object-bytes.ts';
 import type { SimulatedStore, StoreCaller } from './simulated-store.ts';
 import { directoryOf, type StoredBody } from './stored-snapshot.ts';
 
-type Encode = (body: StoredBody, key: string) => Buffer;
-
 interface WriteOptions extends Bounds {
   /** The lineage of the cluster that e2d acts for. */
   readonly lineage: string;
@@ -31,14 +29,14 @@ export class StoreAccess implements OpenStore {
   /** The snapshots that this process began to upload and has not finished, with their lineage. */
   readonly #uploads = new Map<string, string>();
 
-  constructor(e2dProcess: StoreProcess, store: SimulatedStore, encode: Encode = encodeObject) {
+  constructor(e2dProcess: StoreProcess, store: SimulatedStore) {
     this.#process = e2dProcess;
     this.#store = store;
     this.objects = {
       place: store.url,
       list: (prefix, bounds) =>
         this.#call((caller) => store.list(prefix, bounds, caller), { signal: bounds.signal }),
-      read: async (key, bounds) => readableOf(encode(await this.read(key, bounds), key)),
+      read: async (key, bounds) => readableOf(encodeObject(await this.read(key, bounds), key)),
       create: (key, body, bounds) => this.#upload(key, body, bounds),
       remove: (key, bounds) => this.#remove(key, bounds),
       replace: () => Promise.reject(new Error('Control files are not simulated.')),

@@ -1,4 +1,5 @@
 import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
+import type { Proof } from '../../../../machines/backup/digests.ts';
 import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import type {
   RestoreTestRecord,
@@ -25,6 +26,7 @@ export interface StoredSegment {
   /** The running hash before these changes. */
   readonly before: string;
   readonly changes: readonly StoredRevision[];
+  readonly proof?: Proof | undefined;
   /** When the segment was closed, in true time rather than by a machine's clock. */
   readonly closedAtMs: number;
   /** True if a fault truncated the segment. */

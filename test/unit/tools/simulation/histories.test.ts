@@ -37,7 +37,7 @@ test.fails('writes after a revert to before a restore are not dropped', async ()
 });
 
 test.fails('a revert that a stale listing hides leaves the later history restorable', async () => {
-  const { run, put, strike, copyMachines, loseDisks } = await historyWorld();
+  const { put, strike, copyMachines, loseDisks } = await historyWorld();
   await put({ job: 'done' });
   const revert = copyMachines();
   const catchUp = strike('store-stale');

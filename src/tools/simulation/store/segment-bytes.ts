@@ -5,16 +5,13 @@ import {
   segmentVersion,
 } from '../../../cluster/backup/change-log/segments/event-lines.ts';
 import { RunningHash } from '../../../cluster/backup/change-log/segments/running-hash.ts';
-import { encodeObject } from '../store/object-bytes.ts';
-import type { StoredBody } from '../store/stored-snapshot.ts';
+import type { StoredSegment } from './stored-snapshot.ts';
 
-/**
- * Like `encodeObject`, and also for segments, because `e2d backup` and the planner read those. They
- * are not compressed, because zlib works in real time.
- */
-export function encodeWithSegments(body: StoredBody, key: string): Buffer {
-  if (body.kind !== 'segment') return encodeObject(body);
-  const { before, changes } = body;
+/** Encodes a segment in the real format. It is not compressed, because zlib works in real time. */
+export function encodeSegment(
+  { before, changes, proof, isCut }: StoredSegment,
+  key: string,
+): Buffer {
   const [lineage, snapshot] = key.split('/').slice(-3);
   const first = changes[0]?.revision ?? 0;
   const hash = new RunningHash({ revision: first - 1, digest: before });
@@ -26,10 +23,11 @@ export function encodeWithSegments(body: StoredBody, key: string): Buffer {
       text += `${line}\n`;
     }
   }
+  if (isCut) return Buffer.from(text, 'latin1');
   hash.seal();
   const events = changes.flatMap((change) => change.events).length;
   return Buffer.from(
-    text + jsonLine({ last: hash.revision, after: hash.digest, events }),
+    text + jsonLine({ last: hash.revision, after: hash.digest, events, proof }),
     'latin1',
   );
 }
