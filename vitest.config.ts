@@ -38,6 +38,7 @@ const faultTests = [
   'cluster/backup/change-log/{hours,story}',
   'adapters/object-stores/real-servers',
   'cluster/backup/snapshots/*',
+  'cluster/backup/digests/scan-versions',
   'tls/!(refusals)',
   'adapters/etcd/users/{cluster,versions}',
 ].map((pattern) => `test/integration/${pattern}.test.ts`);

@@ -13,6 +13,7 @@ import { gateGuards } from './gate-guards.ts';
 import type { Guard } from './guard.ts';
 import { hashingGuards } from './hashing-guards.ts';
 import { helmUpgradeGuards } from './helm-upgrade-guards.ts';
+import { keyDigestGuards } from './key-digest-guards.ts';
 import { lifecycleGuards } from './lifecycle-guards.ts';
 import { membershipGuards } from './membership-guards.ts';
 import { memoryGuards } from './memory-guards.ts';
@@ -44,6 +45,7 @@ export const guards: readonly Guard[] = [
   ...compactionGuards,
   ...membershipGuards,
   ...memoryGuards,
+  ...keyDigestGuards,
   ...nodeGuards,
   ...etcdGuards,
   ...etcdRunGuards,

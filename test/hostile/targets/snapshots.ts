@@ -16,6 +16,7 @@ import { unpackSnapshot } from '../../../src/cluster/backup/formats/unpack-snaps
 import type { SeededRandom } from '../../../src/tools/simulation/seeded-random.ts';
 import { databaseOf } from '../../unit/cluster/backup/formats/databases.ts';
 import type { Target } from '../fuzz.ts';
+import { databaseScans } from './database-scans.ts';
 
 const fixture = (name: string) =>
   readFileSync(new URL(`../../fixtures/e2d-go-snapshots/${name}`, import.meta.url));
@@ -185,4 +186,10 @@ const pem = [
   '-----END RSA PRIVATE KEY-----',
 ].join('\n');
 
-export const snapshotTargets: readonly Target[] = [snapshots(), gzip, boltFiles(), keyFiles()];
+export const snapshotTargets: readonly Target[] = [
+  snapshots(),
+  gzip,
+  boltFiles(),
+  databaseScans,
+  keyFiles(),
+];

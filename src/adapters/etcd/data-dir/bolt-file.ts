@@ -5,6 +5,8 @@ import { elementBytes, leafFlag, pageHeaderBytes } from './bolt-layout.ts';
 const magic = 0xed0cdaed;
 const metaBytes = 64;
 const pageSizes = [4096, 1024, 2048, 8192, 16384, 32768, 65536];
+/** Includes both meta pages at any page size. */
+export const headBytes = Math.max(...pageSizes) + pageHeaderBytes + metaBytes;
 
 /** The state of a bbolt database according to its two meta pages, and its root buckets. */
 export type BoltFile =
@@ -51,19 +53,23 @@ async function inspect(file: FileHandle): Promise<BoltFile> {
 }
 
 export async function newestMeta(file: FileHandle): Promise<Meta | null> {
-  const first = await metaAt(file, 0);
+  const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(headBytes), 0, headBytes, 0);
+  return newestMetaIn(buffer.subarray(0, bytesRead));
+}
+
+export function newestMetaIn(head: Buffer): Meta | null {
+  const first = metaAt(head, 0);
   for (const pageSize of first === null ? pageSizes : [first.pageSize]) {
-    const second = await metaAt(file, pageSize);
+    const second = metaAt(head, pageSize);
     if (second === null) continue;
     return first !== null && first.transaction > second.transaction ? first : second;
   }
   return first;
 }
 
-async function metaAt(file: FileHandle, offset: number): Promise<Meta | null> {
-  const page = await readAt(file, offset, pageHeaderBytes + metaBytes);
-  if (page === null) return null;
-  const meta = page.subarray(pageHeaderBytes);
+function metaAt(head: Buffer, offset: number): Meta | null {
+  const meta = head.subarray(offset + pageHeaderBytes);
+  if (meta.length < metaBytes) return null;
   if (meta.readUInt32LE(0) !== magic || meta.readUInt32LE(4) !== 2) return null;
   if (meta.readBigUInt64LE(56) !== fnv1a(meta.subarray(0, 56))) return null;
   const found = {

@@ -134,7 +134,7 @@ export class BoltScan {
   }
 }
 
-interface ScannedPage {
+export interface ScannedPage {
   readonly view: DataView;
   readonly start: number;
   readonly end: number;
@@ -150,7 +150,7 @@ function elementsEnd({ view, start, end, id }: ScannedPage, flag: number): numbe
   return after;
 }
 
-function readBranch(page: ScannedPage): number[] {
+export function readBranch(page: ScannedPage): number[] {
   const after = elementsEnd(page, branchFlag);
   const children: number[] = [];
   for (let at = page.start + pageHeaderBytes; at < after; at += elementBytes) {
@@ -160,7 +160,11 @@ function readBranch(page: ScannedPage): number[] {
   return children;
 }
 
-function readLeaf(page: ScannedPage, leaf: number, onEntry: (entry: ScannedEntry) => void): void {
+export function readLeaf(
+  page: ScannedPage,
+  leaf: number,
+  onEntry: (entry: ScannedEntry) => void,
+): void {
   const { view } = page;
   const after = elementsEnd(page, leafFlag);
   const entry = { view, keyStart: 0, valueStart: 0, valueEnd: after, leaf };
@@ -174,10 +178,10 @@ function readLeaf(page: ScannedPage, leaf: number, onEntry: (entry: ScannedEntry
   }
 }
 
-function idAt(view: DataView, at: number): number {
+export function idAt(view: DataView, at: number): number {
   return view.getUint32(at, true) + view.getUint32(at + 4, true) * 2 ** 32;
 }
 
-function invalidPage(id: number): InvalidDatabase {
+export function invalidPage(id: number): InvalidDatabase {
   return new InvalidDatabase(`page ${id} is invalid`);
 }

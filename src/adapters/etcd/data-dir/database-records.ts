@@ -1,12 +1,14 @@
 import { open } from 'node:fs/promises';
+import type { StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
 import { newestMeta } from './bolt-file.ts';
 import { elementBytes, revisionBytes } from './bolt-layout.ts';
 import { BoltScan, type ScanBounds, type ScannedEntry } from './bolt-scan.ts';
 import { InvalidDatabase } from './bolt-tree.ts';
 
 const underscore = 0x5f;
-/** The protobuf tags of the key, the version and the value in etcd's `KeyValue`. */
-const [keyTag, versionTag, valueTag] = [0x0a, 0x20, 0x2a];
+/** The protobuf tags of etcd's `KeyValue`. */
+const [keyTag, valueTag] = [0x0a, 0x2a];
+const [createTag, modTag, versionTag, leaseTag] = [0x10, 0x18, 0x20, 0x30];
 
 /**
  * One stored revision of a key. The object and its bytes are reused after the callback. A restore
@@ -71,8 +73,14 @@ export async function scanRecords(
   }
 }
 
+/** Tells whether an entry's key is a revision, as all are in the bucket for keys. */
+export function isRecord({ view, keyStart, valueStart }: ScannedEntry): boolean {
+  const extraBytes = valueStart - keyStart - revisionBytes;
+  return (extraBytes === 0 || extraBytes === 1) && view.getUint8(keyStart + 8) === underscore;
+}
+
 /** Decodes in place. `readFields` would allocate a map and several numbers for each record. */
-class RecordReader implements StoredRecord {
+export class RecordReader implements StoredRecord {
   view: DataView = new DataView(new ArrayBuffer(0));
   keyStart = 0;
   keyEnd = 0;
@@ -82,19 +90,20 @@ class RecordReader implements StoredRecord {
   version = 0;
   storedBytes = 0;
   leaf = 0;
+  #createRevision = 0;
+  #leaseStart = 0;
   #at = 0;
 
-  read({ view, keyStart, valueStart, valueEnd: end, leaf }: ScannedEntry): this {
+  read(entry: ScannedEntry): this {
+    const { view, keyStart, valueStart, valueEnd: end, leaf } = entry;
     const isDeletion = valueStart - keyStart === revisionBytes + 1;
-    const hasLength = isDeletion || valueStart - keyStart === revisionBytes;
-    if (!hasLength || view.getUint8(keyStart + 8) !== underscore) {
-      throw new InvalidDatabase('one of its revision numbers is invalid');
-    }
+    if (!isRecord(entry)) throw new InvalidDatabase('one of its revision numbers is invalid');
     this.view = view;
     this.leaf = leaf;
     this.revision = view.getUint32(keyStart) * 2 ** 32 + view.getUint32(keyStart + 4);
     this.storedBytes = elementBytes + end - keyStart;
     this.keyStart = this.keyEnd = this.valueStart = this.valueEnd = this.version = 0;
+    this.#createRevision = this.#leaseStart = 0;
     if (valueStart === end) return this;
     for (this.#at = valueStart; this.#at < end; ) this.#readField(end);
     const isComplete = this.#at === end && this.keyEnd > this.keyStart;
@@ -102,11 +111,38 @@ class RecordReader implements StoredRecord {
     return this;
   }
 
+  /** The event shares the page's bytes. A record without a key deletes the empty key. */
+  toEvent(): StoredEvent {
+    const { version } = this;
+    const key = this.#bytes(this.keyStart, this.keyEnd);
+    if (version === 0) return { kind: 'delete', key };
+    const value = this.#bytes(this.valueStart, this.valueEnd);
+    const createRevision = this.#createRevision;
+    if (this.#leaseStart === 0) return { kind: 'put', key, value, createRevision, version };
+    return { kind: 'put', key, value, createRevision, version, leaseId: this.#leaseId() };
+  }
+
+  #bytes(start: number, end: number): Uint8Array {
+    return new Uint8Array(this.view.buffer, this.view.byteOffset + start, end - start);
+  }
+
+  #leaseId(): string {
+    let id = 0n;
+    for (let at = this.#leaseStart, shift = 0n; ; at += 1, shift += 7n) {
+      const byte = this.view.getUint8(at);
+      id |= BigInt(byte & 0x7f) << shift;
+      if (byte < 0x80) return String(BigInt.asIntN(64, id));
+    }
+  }
+
   #readField(end: number): void {
     // `KeyValue` has fewer than 16 fields, so every tag is one byte.
     const tag = this.view.getUint8(this.#at);
     this.#at += 1;
+    if (tag === leaseTag) this.#leaseStart = this.#at;
     const number = this.#varint(end);
+    if (tag === createTag) this.#createRevision = number;
+    if (tag === modTag && number !== this.revision) throw this.#invalid();
     if (tag === versionTag) this.version = number;
     if ((tag & 7) === 0) return;
     if ((tag & 7) !== 2) throw this.#invalid();

@@ -6,7 +6,7 @@ const [rowContent, rowNext, rowWords] = [3, 6, 7];
 const none = -1;
 const maxRowsPerBucket = 2;
 
-/** The hash of each live key, and their sum. A key takes 30 bytes, a quarter of a `Map` entry. */
+/** The hash of each live key, and their sum. A key takes about 30 bytes. */
 export class KeyTable {
   /** The least significant word is first. */
   readonly sum = new Uint32Array(hashWords);

@@ -1,12 +1,16 @@
-import { randomUUID } from 'node:crypto';
-import { appendFile, rm } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { loadEtcd3 } from '../../../adapters/etcd/client/load-etcd3.ts';
-import { revisionBytes } from '../../../adapters/etcd/data-dir/bolt-layout.ts';
-import { withBoltTree } from '../../../adapters/etcd/data-dir/bolt-tree.ts';
-import { numberIn } from '../../../adapters/etcd/data-dir/database-end.ts';
-import { KeyChanges, KeyDigests } from './key-digests.ts';
+import { setImmediate } from 'node:timers/promises';
+import { BoltStream } from '../../../adapters/etcd/data-dir/bolt-stream.ts';
+import { InvalidDatabase } from '../../../adapters/etcd/data-dir/bolt-tree.ts';
+import { eventWords } from './hashed-event.ts';
+import { KeyDigests } from './key-digests.ts';
+import { PageSummaries } from './page-summaries.ts';
+import { SpilledWords } from './spilled-words.ts';
+import type { Words } from './words.ts';
+
+const chunkBytes = 256 * 1024;
+const bytesBetweenPauses = 512 * 1024;
 
 /** Computes digests from the chunks of a bbolt file, with or without etcd's SHA-256 trailer. */
 export interface DatabaseScan {
@@ -24,34 +28,89 @@ interface ScanOptions {
 
 export type ScanDatabase = (options: ScanOptions) => DatabaseScan;
 
+/** A large database needs about 35 bytes in `directory` for each stored version of a key. */
 export function databaseScanIn(directory = tmpdir()): ScanDatabase {
-  return (options) => {
-    const path = join(directory, `e2d-scan-${randomUUID()}`);
-    return {
-      add: (chunk) => appendFile(path, chunk, { mode: 0o600 }),
-      finish: () => digestsOfFile(path, options),
-      discard: () => rm(path).catch(() => undefined),
-    };
-  };
+  return (options) => new OnePassScan(directory, options);
 }
 
+/** Nothing may write to the file meanwhile. Rejects with `InvalidDatabase`. */
 export async function digestsOfFile(path: string, options: ScanOptions): Promise<KeyDigests> {
-  const { decodeMessage, eventOf } = await loadEtcd3();
-  return withBoltTree(path, async (tree, root) => {
-    const meta = await tree.bucket(root, 'meta');
-    const compacted = Math.max(
-      1,
-      numberIn(await tree.valueOf(meta, 'scheduledCompactRev')),
-      numberIn(await tree.valueOf(meta, 'finishedCompactRev')),
-    );
-    const changes = new KeyChanges();
-    for await (const { key, value } of tree.forwards(await tree.bucket(root, 'key'), Buffer.of())) {
-      options.signal.throwIfAborted();
-      if (value.length === 0) continue;
-      const { event } = eventOf(key.length > revisionBytes, decodeMessage('KeyValue', value));
-      changes.add(numberIn(key), event);
+  const file = await open(path, 'r');
+  const scan = databaseScanIn()(options);
+  try {
+    for (const chunk = Buffer.allocUnsafe(chunkBytes); ; ) {
+      const { bytesRead } = await file.read(chunk, 0, chunkBytes);
+      if (bytesRead === 0) return await scan.finish();
+      await scan.add(chunk.subarray(0, bytesRead));
     }
-    const revision = Math.max(compacted, changes.lastRevision);
-    return KeyDigests.of(changes, { first: Math.max(options.from, compacted), revision });
-  });
+  } finally {
+    await scan.discard();
+    await file.close();
+  }
+}
+
+/**
+ * Hashes the records of every page as it passes, and then follows the tree to those in use. A copy
+ * of the database could fill etcd's disk, and would hold its secrets (S20).
+ */
+class OnePassScan implements DatabaseScan {
+  readonly #options: ScanOptions;
+  readonly #spilled: SpilledWords;
+  readonly #pages: PageSummaries;
+  readonly #stream = new BoltStream((page) => this.#pages.add(page));
+  #bytesSincePause = 0;
+
+  constructor(directory: string, options: ScanOptions) {
+    this.#options = options;
+    this.#spilled = new SpilledWords(directory);
+    this.#pages = new PageSummaries(this.#spilled);
+  }
+
+  async add(chunk: Uint8Array): Promise<void> {
+    for (let at = 0; at < chunk.length; at += chunkBytes) {
+      const part = chunk.subarray(at, at + chunkBytes);
+      this.#stream.push(part);
+      await this.#spilled.spillIfLarge();
+      if (this.#needsPause(part.length)) await setImmediate();
+    }
+  }
+
+  async finish(): Promise<KeyDigests> {
+    const pages = this.#pages;
+    const { rootPage } = this.#stream.end();
+    const [keys, meta] = [pages.find(rootPage, 'key'), pages.find(rootPage, 'meta')];
+    if (keys === 0 || meta === 0) throw new InvalidDatabase("it lacks etcd's buckets");
+    // A compaction that is only scheduled may already have removed some records.
+    const scheduled = pages.find(meta, 'scheduledCompactRev');
+    const compacted = Math.max(1, scheduled, pages.find(meta, 'finishedCompactRev'));
+    const [last] = pages.events(keys, 'backwards');
+    const revision = Math.max(compacted, last?.getWide(last.length - eventWords) ?? 0);
+    if (!Number.isSafeInteger(revision)) throw new InvalidDatabase('its revision is too high');
+    const first = Math.max(this.#options.from, compacted);
+    return KeyDigests.ofBatches(this.#eventsOf(keys), { first, revision });
+  }
+
+  discard(): Promise<void> {
+    return this.#spilled.close();
+  }
+
+  async *#eventsOf(bucket: number): AsyncGenerator<Words> {
+    let revision = 0;
+    for (const events of this.#pages.events(bucket, 'forwards')) {
+      for (let at = 0; at < events.length; at += eventWords) {
+        if (events.getWide(at) < revision) throw new InvalidDatabase('its revisions are unordered');
+        revision = events.getWide(at);
+      }
+      yield events;
+      if (this.#needsPause(4 * events.length)) await setImmediate();
+    }
+  }
+
+  #needsPause(bytes: number): boolean {
+    this.#options.signal.throwIfAborted();
+    this.#bytesSincePause += bytes;
+    if (this.#bytesSincePause < bytesBetweenPauses) return false;
+    this.#bytesSincePause = 0;
+    return true;
+  }
 }
