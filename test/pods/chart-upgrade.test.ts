@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { chartDirectory } from '../support/kubernetes/helm.ts';
-import { latestReleaseCommit } from '../support/other-e2d.ts';
+import { firstChartReleaseCommit } from '../support/other-e2d.ts';
 import { ChartRelease } from '../support/pods/chart-release.ts';
 import { CheckedWriter } from '../support/pods/checked-writer.ts';
 import { buildImage, buildReleasedImage } from '../support/pods/images.ts';
@@ -10,12 +10,12 @@ import { unpack } from '../unit/compatibility/releases.ts';
 const setImage = (image: string) =>
   `--set-string=image.repository=${image.replace(':', ',image.tag=')}`;
 
-test('upgrades the chart and then the image of the latest release, and rolls back', async () => {
+test('upgrades the chart and then the image of release 0.3.0, and rolls back', async () => {
   const [oldImage, newImage] = [await buildReleasedImage(), await buildImage()];
   const release = await ChartRelease.create();
   const { namespace } = release;
   onTestFinished(() => namespace.delete());
-  const oldChart = join(unpack(latestReleaseCommit, 'chart', namespace.directory), 'e2d');
+  const oldChart = join(unpack(firstChartReleaseCommit, 'chart', namespace.directory), 'e2d');
   const small = '--set=minReadySeconds=0,resources.requests.cpu=10m';
   await namespace.helm('install', 'e2d', oldChart, setImage(oldImage), small);
   const memberIds = async () => (await release.isHealthy()).map(({ id }) => id).toSorted();

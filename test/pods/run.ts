@@ -79,7 +79,7 @@ async function runTests(args: readonly string[]): Promise<number> {
   await step('etcd and base images', prepareImages);
   // npm needs the machine's network. Later builds find its layer in the cache.
   await step('e2d image', () => buildImage());
-  await step('image of the latest release', buildReleasedImage);
+  await step('image of release 0.3.0', buildReleasedImage);
   const isKept = hubPid() !== null;
   try {
     if (!isKept) await step('Kubernetes', startCluster);

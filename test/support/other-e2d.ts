@@ -18,8 +18,11 @@ const firstReleaseCommit = 'e8a18a6e0faab0cb9f719b058e8304f3bf50ae4b';
 /** The first release with continuous backup. */
 export const secondReleaseCommit = '3c31f5e0';
 
+/** 0.3.0, the first release with a Helm chart. */
+export const firstChartReleaseCommit = 'd58f1403';
+
 /** The release that a rollback returns to. */
-export const latestReleaseCommit = 'd58f1403';
+export const latestReleaseCommit = 'b13c2c379';
 
 /** Checks whether the git history includes the first release. */
 export function hasFirstReleaseCommit(): boolean {
@@ -43,7 +46,9 @@ function unpackCommit(commit: string, directory: string, paths: readonly string[
 /** Returns the command that runs a release from its sources, which saves a build. */
 export function unpackRelease(commit: string, directory: string): readonly string[] {
   unpackCommit(commit, directory, ['src', 'machines', 'package.json']);
-  return [join(project, 'node_modules/.bin/tsx'), join(directory, 'src/cli/main.ts')];
+  // The tsx command runs a child process, which would survive a kill.
+  const loader = join(project, 'node_modules/tsx/dist/loader.mjs');
+  return [process.execPath, '--import', loader, join(directory, 'src/cli/main.ts')];
 }
 
 /** Builds the first release in a directory, with the current packages. */

@@ -3,29 +3,17 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { beforeEach, expect, onTestFinished, test } from 'vitest';
+import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { readKeysAt } from '../../../src/adapters/etcd/data-dir/database-keys.ts';
 import { BackupProcess } from '../../support/backup-process.ts';
 import { EtcdGateway } from '../../support/etcd-gateway.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import { childEnvironment, testedE2d } from '../../support/test-node.ts';
-import { readFixture, unpack } from '../../unit/compatibility/releases.ts';
+import { readFixture, releasesSince030, unpack } from '../../unit/compatibility/releases.ts';
 import { deadlineMs, runProgram } from './clients.ts';
 
-const recorded = readFixture('d58f1403', 'backup-only.json');
 let directory: string;
 let storeFlags: readonly string[];
-
-beforeEach(() => {
-  directory = unpack('d58f1403', 'backup-only', mkdtempSync(join(tmpdir(), 'e2d-compatibility-')));
-  storeFlags = [
-    ...['--snapshot-backup-url', `file://${join(directory, 'store')}`],
-    ...['--snapshot-encryption-key-file', join(directory, 'snapshot.key')],
-  ];
-  const own = directory;
-  // These callbacks run in reverse order, so the processes of a test have stopped by then.
-  onTestFinished(() => rmSync(own, { recursive: true }));
-});
 
 async function snapshot(...args: string[]) {
   const command = [...testedE2d, 'snapshot', ...args, ...storeFlags, '--json'];
@@ -42,67 +30,82 @@ async function expectRestored(flags: string[], keys: { key: string; value: strin
   );
 }
 
-test('the backup store of e2d backup of d58f1403 has the same snapshots and ranges', async () => {
-  expect(await snapshot('list')).toMatchObject(recorded.listed);
-  // That release needed a snapshot ID for an earlier lineage. The next test uses both ways.
-  const ranges = recorded.ranges.ranges.map((range: object) => ({
-    ...range,
-    selectBy: 'revision',
-  }));
-  expect(await snapshot('list', '--ranges')).toMatchObject({ ...recorded.ranges, ranges });
-  expect(await snapshot('verify', '--all')).toMatchObject({
-    verdicts: recorded.listed.entries.map(() => ({ sound: true })),
-    problems: [],
-  });
-});
+describe.each(releasesSince030)('e2d backup of %s', (release) => {
+  const recorded = readFixture(release, 'backup-only.json');
 
-test('a revision of an earlier lineage has the same keys with and without its snapshot ID', async () => {
-  const { snapshotId, fromRevision, toRevision } = recorded.ranges.ranges.at(-1);
-  const withId = await snapshot(
-    'diff',
-    `${snapshotId}@${fromRevision}`,
-    `${snapshotId}@${toRevision}`,
-  );
-  expect(withId.keys).not.toEqual([]);
-  expect(await snapshot('diff', `${fromRevision}`, `${toRevision}`)).toEqual(withId);
-});
-
-for (const { name, time, keys } of recorded.points) {
-  test(`a point in time is found in ${name}`, () => expectRestored(['--to-time', time], keys));
-}
-
-test('S26: e2d backup continues the lineage that d58f1403 handed over', async () => {
-  const host = new LoopbackBlock().next();
-  const [clientUrl, peerUrl] = [`http://${host}:2379`, `http://${host}:2380`];
-  const etcd = spawn(
-    join(process.env['E2D_ETCD_BIN_DIR']!, 'etcd'),
-    [
-      ...['--name', 'plain', '--data-dir', 'etcd', '--listen-peer-urls', peerUrl],
-      ...['--listen-client-urls', clientUrl, '--advertise-client-urls', clientUrl],
-    ],
-    { cwd: directory, env: childEnvironment(), stdio: 'ignore' },
-  );
-  const exited = once(etcd, 'exit');
-  const gateway = new EtcdGateway(`${host}:2379`);
-  const backup = new BackupProcess([
-    ...['--etcd-endpoints', clientUrl, ...storeFlags],
-    // Otherwise the age of the fixture would decide what is pruned and restore-tested.
-    ...['--snapshot-verify-interval', 'off', '--snapshot-keep-all', '100y'],
-    ...['--snapshot-keep-hourly', '100y', '--snapshot-keep-daily', '100y'],
-  ]);
-  onTestFinished(async () => {
-    gateway.close();
-    etcd.kill('SIGKILL');
-    await Promise.all([exited, backup.destroy()]);
+  beforeEach(() => {
+    directory = unpack(release, 'backup-only', mkdtempSync(join(tmpdir(), 'e2d-compatibility-')));
+    storeFlags = [
+      ...['--snapshot-backup-url', `file://${join(directory, 'store')}`],
+      ...['--snapshot-encryption-key-file', join(directory, 'snapshot.key')],
+    ];
+    const own = directory;
+    // These callbacks run in reverse order, so the processes of a test have stopped by then.
+    onTestFinished(() => rmSync(own, { recursive: true }));
   });
 
-  const revision = await backup.until('etcd accepts a write', () =>
-    gateway.put('/app/upgraded', 'yes', deadlineMs),
-  );
-  expect(await backup.hasStored(revision), backup.log).toBe(recorded.lineage);
-  expect(await backup.end()).toBe(0);
-  await expectRestored(
-    ['--to-revision', String(revision)],
-    [...recorded.keys, { key: '/app/upgraded', value: 'yes' }],
-  );
+  test('the backup store has the same snapshots and ranges', async () => {
+    expect(await snapshot('list')).toMatchObject(recorded.listed);
+    // d58f1403 needed a snapshot ID for an earlier lineage. The next test uses both ways.
+    const ranges = recorded.ranges.ranges.map((range: object) => ({
+      ...range,
+      selectBy: 'revision',
+    }));
+    expect(await snapshot('list', '--ranges')).toMatchObject({ ...recorded.ranges, ranges });
+    expect(await snapshot('verify', '--all')).toMatchObject({
+      verdicts: recorded.listed.entries.map(() => ({ sound: true })),
+      problems: [],
+    });
+  });
+
+  test('a revision of an earlier lineage has the same keys with and without its snapshot ID', async () => {
+    const { snapshotId, fromRevision, toRevision } = recorded.ranges.ranges.at(-1);
+    const withId = await snapshot(
+      'diff',
+      `${snapshotId}@${fromRevision}`,
+      `${snapshotId}@${toRevision}`,
+    );
+    expect(withId.keys).not.toEqual([]);
+    expect(await snapshot('diff', `${fromRevision}`, `${toRevision}`)).toEqual(withId);
+  });
+
+  for (const { name, time, keys } of recorded.points) {
+    test(`a point in time is found in ${name}`, () => expectRestored(['--to-time', time], keys));
+  }
+
+  test('S26: e2d backup continues the lineage that the release handed over', async () => {
+    const host = new LoopbackBlock().next();
+    const [clientUrl, peerUrl] = [`http://${host}:2379`, `http://${host}:2380`];
+    const etcd = spawn(
+      join(process.env['E2D_ETCD_BIN_DIR']!, 'etcd'),
+      [
+        ...['--name', 'plain', '--data-dir', 'etcd', '--listen-peer-urls', peerUrl],
+        ...['--listen-client-urls', clientUrl, '--advertise-client-urls', clientUrl],
+      ],
+      { cwd: directory, env: childEnvironment(), stdio: 'ignore' },
+    );
+    const exited = once(etcd, 'exit');
+    const gateway = new EtcdGateway(`${host}:2379`);
+    const backup = new BackupProcess([
+      ...['--etcd-endpoints', clientUrl, ...storeFlags],
+      // Otherwise the age of the fixture would decide what is pruned and restore-tested.
+      ...['--snapshot-verify-interval', 'off', '--snapshot-keep-all', '100y'],
+      ...['--snapshot-keep-hourly', '100y', '--snapshot-keep-daily', '100y'],
+    ]);
+    onTestFinished(async () => {
+      gateway.close();
+      etcd.kill('SIGKILL');
+      await Promise.all([exited, backup.destroy()]);
+    });
+
+    const revision = await backup.until('etcd accepts a write', () =>
+      gateway.put('/app/upgraded', 'yes', deadlineMs),
+    );
+    expect(await backup.hasStored(revision), backup.log).toBe(recorded.lineage);
+    expect(await backup.end()).toBe(0);
+    await expectRestored(
+      ['--to-revision', String(revision)],
+      [...recorded.keys, { key: '/app/upgraded', value: 'yes' }],
+    );
+  });
 });

@@ -9,16 +9,22 @@ import {
   hasHelm,
   renderChart,
 } from '../../support/kubernetes/helm.ts';
-import { readFixture, unpack } from '../../unit/compatibility/releases.ts';
+import { readFixture, releasesSince030, unpack } from '../../unit/compatibility/releases.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'e2d-released-chart-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-const released = join(unpack('d58f1403', 'chart', directory), 'e2d');
-const installations: { name: string; release: string; values: ChartValues }[] = readFixture(
-  'd58f1403',
-  'chart-values.json',
-);
+const charts = releasesSince030.map((commit) => ({
+  commit,
+  released: join(unpack(commit, 'chart', join(directory, commit)), 'e2d'),
+}));
+const installations = charts.flatMap((chart) => {
+  const recorded: { name: string; release: string; values: ChartValues }[] = readFixture(
+    chart.commit,
+    'chart-values.json',
+  );
+  return recorded.map((installation) => ({ ...chart, ...installation }));
+});
 
 interface Schema {
   readonly type?: string | readonly string[];
@@ -54,9 +60,12 @@ function brokenValues(was: Schema, is: Schema | undefined, path = ''): string[] 
 const schemaOf = (chart: string): Schema =>
   JSON.parse(readFileSync(join(chart, 'values.schema.json'), 'utf8'));
 
-test('the chart accepts every value of d58f1403, with the same type', () => {
-  expect(brokenValues(schemaOf(released), schemaOf(chartDirectory))).toEqual([]);
-});
+test.each(charts)(
+  'the chart accepts every value of $commit, with the same type',
+  ({ released }) => {
+    expect(brokenValues(schemaOf(released), schemaOf(chartDirectory))).toEqual([]);
+  },
+);
 
 test.each<[Schema, Schema, string[]]>([
   [{ type: 'string' }, { type: ['string', 'integer'] }, []],
@@ -107,9 +116,10 @@ function render(chart: string, release: string, values: ChartValues) {
   };
 }
 
-describe.skipIf(!hasHelm).each(installations)('an installation with $name', (installation) => {
+describe.skipIf(!hasHelm).each(installations)('$commit with $name', (installation) => {
+  const { released, release, values } = installation;
+
   function expectUpgrade(chart: string): void {
-    const { release, values } = installation;
     const [was, is] = [render(released, release, values), render(chart, release, values)];
     expect(is.fixed).toEqual(was.fixed);
     expect(was.uses.filter((use) => !is.uses.includes(use))).toEqual([]);

@@ -4,7 +4,13 @@ import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { type TestNode, testedE2d } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
-import { fixturePath, readFixture, releases, unpack } from '../../unit/compatibility/releases.ts';
+import {
+  fixturePath,
+  readFixture,
+  releases,
+  releasesSince030,
+  unpack,
+} from '../../unit/compatibility/releases.ts';
 import { deadlineMs, requestLocalNode, runProgram } from './clients.ts';
 
 const keyFlags = ['--snapshot-encryption-key-file', 'snapshot.key'];
@@ -167,13 +173,13 @@ describe.each(releases)('the backup store of %s', (release) => {
     if (release === '1e7bd644') {
       await machine.start('--health-check-timeout', '3s', '--snapshot-keep-daily', '3d');
       expect(machine.node.log).toContain('--snapshot-keep-daily is 3 d, which is inconsistent');
-    } else if (release === 'd58f1403') await machine.start();
+    } else if (releasesSince030.includes(release)) await machine.start();
     else await machine.startAndApproveRestore(listed.entries[0].id, node.lineage);
     expect(await machine.keys()).toEqual(latestKeys);
   });
 });
 
-test.each(['d58f1403', '1e7bd644', '3c31f5e0'])(
+test.each(['b13c2c379', 'd58f1403', '1e7bd644', '3c31f5e0'])(
   'the control files of %s keep their content',
   async (release) => {
     const machine = machineForTest(release);

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import { defaultEtcdVersion } from '../../support/etcd-versions.ts';
-import { latestReleaseCommit, unpackRelease } from '../../support/other-e2d.ts';
+import { firstChartReleaseCommit, unpackRelease } from '../../support/other-e2d.ts';
 import { checksumFile, otherArch, ownArch, startReleaseSite } from '../../support/release-site.ts';
 import { type TestNode, testedE2d } from '../../support/test-node.ts';
 import { writeFakeEtcd } from '../adapters/etcd/binaries/fake-etcd.ts';
@@ -45,10 +45,7 @@ test('S23: all nodes, also a replaced one, get the same bytes of a release that 
   const [n1, n3] = [cluster.node(0), cluster.node(2)];
   const oldDirectory = join(cluster.directory, 'old');
   mkdirSync(oldDirectory);
-  const [, oldMain = ''] = unpackRelease(latestReleaseCommit, oldDirectory);
-  // The tsx command runs a child process, which would survive the kill below.
-  const loader = join(oldDirectory, 'node_modules/tsx/dist/loader.mjs');
-  const oldE2d = [process.execPath, '--import', loader, oldMain];
+  const oldE2d = unpackRelease(firstChartReleaseCommit, oldDirectory);
   for (const node of cluster.nodes) start(node, node === n3 ? oldE2d : testedE2d);
   await cluster.isHealthy(cluster.nodes, 120_000);
   for (const node of cluster.nodes) await node.isSettled();
@@ -79,7 +76,7 @@ test('S23: all nodes, also a replaced one, get the same bytes of a release that 
   expect((await set('--etcd-sha256', 'b'.repeat(64))).stderr).toContain('Cannot replace');
   const sums = [sha256, wrong, 'b'.repeat(64)].sort();
   expect((await set('--etcd-sha256', sums.join())).stdout).toContain('was stored');
-  // The previous release rewrites the desired state.
+  // The old release rewrites the desired state.
   const program = n1.program;
   n1.program = oldE2d;
   const rewritten = await n1.run('cluster', 'set', '--size', '5', '--yes');

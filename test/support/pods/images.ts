@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { projectDirectory, projectFiles } from '../../architecture/project-files.ts';
 import { etcd35, etcd36 } from '../etcd-versions.ts';
 import { mockEndpoints, testCacheHome } from '../isolation.ts';
-import { latestReleaseCommit } from '../other-e2d.ts';
+import { firstChartReleaseCommit } from '../other-e2d.ts';
 import { type Result, run, tryRun } from './commands.ts';
 import { podsPath } from './layout.ts';
 import { countPublished, isPublished, publishDirectory } from './registry.ts';
@@ -53,14 +53,22 @@ export async function buildImage(minor: Minor = '3.6'): Promise<string> {
   return image;
 }
 
-/** Like `buildImage`, for the latest release. Its first build needs the machine's network. */
+/** Like `buildImage`, for release 0.3.0. Its first build needs the machine's network. */
 export async function buildReleasedImage(): Promise<string> {
-  const image = `localhost/e2d:${latestReleaseCommit}`;
+  const image = `localhost/e2d:${firstChartReleaseCommit}`;
   if (isPublished(image)) return image;
   const directory = mkdtempSync(podsPath('images/release-'));
   try {
     const archive = join(directory, 'sources.tar');
-    await run(['git', '-C', projectDirectory, 'archive', '--output', archive, latestReleaseCommit]);
+    await run([
+      'git',
+      '-C',
+      projectDirectory,
+      'archive',
+      '--output',
+      archive,
+      firstChartReleaseCommit,
+    ]);
     await run(['tar', '-xf', archive, '-C', directory]);
     await buildAndPublish(image, directory, '3.6');
   } finally {

@@ -18,9 +18,10 @@ import { callE2d } from '../../support/call-e2d.ts';
 import { readFixture, unpack } from './releases.ts';
 
 describe.each([
-  { release: 'd58f1403', merged: ['1 true', '2 true'] },
-  { release: '1e7bd644', merged: ['1 true', '2 true', '1 false'] },
-])('the backup store of $release', ({ release, merged }) => {
+  { release: 'b13c2c379', merged: ['1 true', '2 true'], firstStop: ['claim'] },
+  { release: 'd58f1403', merged: ['1 true', '2 true'], firstStop: ['claim', 'record'] },
+  { release: '1e7bd644', merged: ['1 true', '2 true', '1 false'], firstStop: ['claim', 'record'] },
+])('the backup store of $release', ({ release, merged, firstStop }) => {
   const { node, snapshots, ticks } = readFixture(release, 'contents.json');
   let directory: string;
   let store: string;
@@ -98,6 +99,6 @@ describe.each([
         kinds.push(kind);
       }
     }
-    expect(kinds).toEqual(['claim', 'record', 'member', 'record']);
+    expect(kinds).toEqual([...firstStop, 'member', 'record']);
   });
 });

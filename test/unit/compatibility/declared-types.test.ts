@@ -17,7 +17,7 @@ function isCompatible(released: string, now: string): boolean {
   );
 }
 
-test.each(releases)('status and inspect keep the JSON fields and values of %s', (release) => {
+test.each(releases)('the reports keep the JSON fields and values of %s', (release) => {
   const fields = current.jsonFields();
   const broken = Object.entries<string>(readFixture(release, 'types.json').jsonFields)
     .filter(([path, was]) => !isCompatible(was, fields[path] ?? 'missing'))
@@ -25,7 +25,7 @@ test.each(releases)('status and inspect keep the JSON fields and values of %s', 
   expect(broken).toEqual([]);
 });
 
-test.each(['d58f1403', '1e7bd644', '3c31f5e0'])(
+test.each(['b13c2c379', 'd58f1403', '1e7bd644', '3c31f5e0'])(
   'e2db keeps the exports, members and error codes of %s',
   (release) => {
     const exported = current.e2dbExports();

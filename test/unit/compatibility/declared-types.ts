@@ -5,6 +5,7 @@ import ts from 'typescript';
 const reports = {
   status: ['machines/status-report.ts', 'StatusReport'],
   inspect: ['machines/inspect-report.ts', 'InspectReport'],
+  usage: ['src/cli/usage/sections.ts', 'UsageReport'],
 } as const;
 const e2dbEntry = 'src/e2db/index.ts';
 

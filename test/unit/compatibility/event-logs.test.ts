@@ -6,7 +6,7 @@ import { openBundles } from '../../../src/cli/bundle/open-bundles.ts';
 import { openLogs } from '../../../src/node/event-log/open-logs.ts';
 import { readLog, readText } from '../../../src/tools/inspect-page/page/read-log.ts';
 import { callE2d } from '../../support/call-e2d.ts';
-import { fixturePath, readFixture, releases, unpack } from './releases.ts';
+import { fixturePath, readFixture, releases, releasesSince030, unpack } from './releases.ts';
 
 function unpackLogs(release: string, archive: 'node' | 'backup-only' = 'node'): string {
   const directory = mkdtempSync(join(tmpdir(), 'e2d-compatibility-'));
@@ -34,7 +34,7 @@ async function comparedEntries(path: string): Promise<number[]> {
   return JSON.parse(out).runs.map(({ entries }: { entries: number }) => entries);
 }
 
-const withFormat2 = ['d58f1403', '1e7bd644'];
+const withFormat2 = ['b13c2c379', 'd58f1403', '1e7bd644'];
 
 test.each(withFormat2)('the event logs of %s are compared to the end', async (release) => {
   const { eventLogs } = readFixture(release, 'contents.json');
@@ -43,12 +43,15 @@ test.each(withFormat2)('the event logs of %s are compared to the end', async (re
   );
 });
 
-test('the event logs of e2d backup of d58f1403 are compared to the end', async () => {
-  const { eventLogs } = readFixture('d58f1403', 'backup-only.json');
-  expect(await comparedEntries(unpackLogs('d58f1403', 'backup-only'))).toEqual(
-    eventLogs.map(({ events }: { events: string[] }) => events.length),
-  );
-});
+test.each(releasesSince030)(
+  'the event logs of e2d backup of %s are compared to the end',
+  async (release) => {
+    const { eventLogs } = readFixture(release, 'backup-only.json');
+    expect(await comparedEntries(unpackLogs(release, 'backup-only'))).toEqual(
+      eventLogs.map(({ events }: { events: string[] }) => events.length),
+    );
+  },
+);
 
 test.each(withFormat2)(
   'the bundle of %s opens whole, and is compared to the end',

@@ -5,6 +5,23 @@ import { fixturePath, fixturesDirectory, releases } from './releases.ts';
 
 /** Never update these sums. If a compatibility test fails, change e2d and not the fixture. */
 const sha256 = {
+  b13c2c379: {
+    'backup-only.json': '81231e59d53422c4ed867f0eeef0351a88ffdf33f4f9639b4471370ab2a9352a',
+    'backup-only.tar.gz': '245f3eb5a7e788c80b40669c87962e4d719dc208371bb3dd89db44f48e6dcc2c',
+    'bundle.gz': '6dbbd636189207d0376e8efd031b75d35ebb53145a2f35a8311a4b97cbfec707',
+    'chart-values.json': 'd0b475173352f8f62bf94c184e595f1eb0bc423506f8dab6d0f5c5f3daa2c6ab',
+    'chart.tar.gz': 'b3d0cdb79b0d4c22e3bc039b19eece1e2c0720e7f10e746d05f722a9f7786f93',
+    'commands.json': 'b269de2fb4ba18ebbec268b609b99daf1ee067c2e8a56823c3443b403d67a483',
+    'contents.json': '62e02735788da3fccdb06cfe41b079bd328e95423d8581499f50277ff5a8ed19',
+    'e2d.yaml': '528060d6d9a59b5725cf2ce1f5658ceb2b5d86c5018133d90610bb9c49c5cd96',
+    'names.json': 'cd6ab9fffec013a460ccf0802562753b3025dda2a303453bd7b67671fb84c2f8',
+    'node.tar.gz': '9678ed6b52af5df8fd3ee8b7367221ee19c048807f26f077b8bd696a89f79734',
+    'responses.json': '900809490a0a36cefbd947c2ede947bbf7c642c94d3974fd687d0dc0b38e749a',
+    'shared-store.json': 'dc56d73d3cd3cf0044cb90d5deb9de78a8ae746adaebab51c09b636cc4896435',
+    'shared-store.tar.gz': 'c4d0c4b82958d4d058e690cb1dce2bdb20e8eba042d81c1efc9e4f288b22bd3b',
+    'store.tar.gz': '297533cb5c87d713d685309bd5665af3de57ca8ace5eec50c3516f009f268963',
+    'types.json': '337f4f26cc4bc7756683b1a096b1bcd65d25713fc406eb83a068368d67fafd88',
+  },
   d58f1403: {
     'backup-only.json': 'cc80140f9d3cac412d63d45aaf497f73d6a9b6c54ce8f455368adc680a151f66',
     'backup-only.tar.gz': 'bd619f59aec97f2aa0a7a4b013ce96a3112259397f2e7e033a98c3e85347277a',

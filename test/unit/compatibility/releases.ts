@@ -3,7 +3,10 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 /** The released commits, newest first. */
-export const releases = ['d58f1403', '1e7bd644', '3c31f5e0', 'e8a18a6'] as const;
+export const releases = ['b13c2c379', 'd58f1403', '1e7bd644', '3c31f5e0', 'e8a18a6'] as const;
+
+/** These have `e2d backup` and the Helm chart. */
+export const releasesSince030 = releases.slice(0, releases.indexOf('1e7bd644'));
 
 export const fixturesDirectory = resolve(import.meta.dirname, '../../fixtures/releases');
 
@@ -18,7 +21,7 @@ export function readFixture(release: string, name: string) {
 /** Unpacks `NAME.tar.gz` into the directory, so that a test never changes the fixture itself. */
 export function unpack(
   release: string,
-  name: 'node' | 'store' | 'backup-only' | 'chart',
+  name: 'node' | 'store' | 'backup-only' | 'chart' | 'shared-store',
   directory: string,
 ): string {
   mkdirSync(directory, { recursive: true });
