@@ -18,8 +18,8 @@ export class BackupProcess {
   readonly #child: ChildProcess;
   readonly #closed: Promise<unknown>;
 
-  constructor(flags: readonly string[], variables: NodeJS.ProcessEnv = {}) {
-    const [program = '', ...args] = [...testedE2d, 'backup', '--state-dir', this.stateDir];
+  constructor(flags: readonly string[], variables: NodeJS.ProcessEnv = {}, e2d = testedE2d) {
+    const [program = '', ...args] = [...e2d, 'backup', '--state-dir', this.stateDir];
     this.#child = spawn(program, [...args, ...flags], {
       cwd: this.stateDir,
       env: { ...childEnvironment(), E2D_BACKUP_DELAY: '1s', ...variables },
