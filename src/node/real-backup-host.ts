@@ -2,6 +2,7 @@ import type { EtcdBinaries } from '../adapters/etcd/binaries/etcd-binaries.ts';
 import type { Clock } from '../base/clock/clock.ts';
 import type { BackupHost } from '../cluster/backup/backup-host.ts';
 import { segmentFilesIn } from '../cluster/backup/change-log/segment-files.ts';
+import { databaseScanIn } from '../cluster/backup/digests/scan-database.ts';
 import { storeRecordAt } from '../cluster/backup/listing/store-record.ts';
 import { openSnapshots } from '../cluster/backup/open-snapshots.ts';
 import { withTestMarker } from '../cluster/backup/retention/test-marker.ts';
@@ -22,6 +23,7 @@ export function realBackupHost(deps: BackupHostDeps): BackupHost {
     clock: deps.clock,
     openSnapshots,
     record: storeRecordAt(deps.node),
+    environment: { scan: databaseScanIn(deps.stateDir) },
     files: segmentFilesIn(deps.stateDir),
     etcdVersion: async (signal) => (await deps.binaries(signal)).version,
     runRestoreTest: (snapshotId, snapshots, signal) =>

@@ -152,7 +152,6 @@ async function saveIntoStore(
       endpoint: etcd,
       trigger: 'request',
       clock: systemClock,
-      withHashKv: true,
       signal,
       onProblem: (message) => terminal.err(`Warning: ${message}\n`),
       onProgress: (update) => progress.show(toTaskProgress(update)),
@@ -228,7 +227,6 @@ export async function saveIntoFile(
 }
 
 const phases: Readonly<Record<SaveProgress['phase'], string>> = {
-  hashing: 'Hashing the keys',
   streaming: 'Saving',
   checking: 'Verifying',
 };

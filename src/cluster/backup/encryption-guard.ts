@@ -102,7 +102,6 @@ export function withEncryptionGuard(
     begin: (start, hash) => files.begin(start, hash),
     remove: (path) => files.remove(path),
     isDiskLow: () => files.isDiskLow?.() ?? false,
-    pointBefore: (segment, from) => files.pointBefore(segment, from),
     unpackedBytes: (segments, from) => files.unpackedBytes(segments, from),
   };
 }

@@ -72,6 +72,8 @@ export interface SnapshotRequest
   > {
   readonly trigger: SnapshotRecord['trigger'];
   readonly endpoint: EtcdEndpoint;
+  /** Awaited once it is clear that a new snapshot is needed. It rejects to prevent that. */
+  readonly beforeSaving?: (signal: AbortSignal) => Promise<void>;
   /** If absent, the snapshot gets the label of the previous one. */
   readonly gossipLabel?: string | null;
   /** Set for a cluster that e2d does not manage, and that therefore records no lineage. */

@@ -24,6 +24,8 @@ import { textOf } from '../../base/errors/e2d-error.ts';
 import type { BackupHost } from './backup-host.ts';
 import { ContinuityWatch } from './change-log/continuity-watch.ts';
 import { ContinuousBackup, type LogOwner } from './change-log/continuous-backup.ts';
+import { compareWithStored, type HistoryVerdict } from './digests/compare-history.ts';
+import { DigestReader, type DigestReaderDeps } from './digests/digest-reader.ts';
 import { withEncryptionGuard } from './encryption-guard.ts';
 import type { SnapshotManager, SnapshotRequest } from './host.ts';
 import { BackupReader, type RestoreRequester } from './listing/backup-reader.ts';
@@ -45,7 +47,7 @@ import { type ClusterProbes, StoreWatch } from './store-watch.ts';
 /** Spreads out the uploads of clusters that share a schedule and a backup store. */
 const maxJitterMs = 60_000;
 
-export interface ManagerDeps extends ClusterProbes, BackupHost {
+export interface ManagerDeps extends ClusterProbes, BackupHost, Pick<DigestReaderDeps, 'runOf'> {
   readonly config: SnapshotConfig;
   readonly onProblem: (message: string) => void;
   readonly onOtherCluster?: (warning: string) => void;
@@ -59,6 +61,7 @@ export class StoreManager implements SnapshotManager {
   readonly #watch: StoreWatch;
   readonly #continuousBackup: ContinuousBackup;
   readonly #continuity: ContinuityWatch;
+  readonly #reader: DigestReader;
   readonly #taker: SnapshotTaker;
   #opening: Promise<OpenSnapshots> | null = null;
   #schedule: SnapshotSchedule | null = null;
@@ -71,11 +74,13 @@ export class StoreManager implements SnapshotManager {
     const open = () => this.open();
     const memory = new StoreMemory({ ...deps, open });
     const files = withEncryptionGuard(deps.files, open);
-    const changes = new ContinuousBackup({ ...deps, files, open });
+    const reader = new DigestReader({ ...deps, scan: deps.environment?.scan });
+    const changes = new ContinuousBackup({ ...deps, files, reader, open });
     const onTaken = (record: SnapshotRecord) => this.#recordNewest(record);
     this.memory = memory;
+    this.#reader = reader;
     this.#continuousBackup = changes;
-    this.#taker = new SnapshotTaker({ ...deps, open, memory, changes, onTaken });
+    this.#taker = new SnapshotTaker({ ...deps, open, memory, changes, reader, onTaken });
     this.#continuity = new ContinuityWatch(deps.clock, () => changes.followedId);
     this.#watch = new StoreWatch(deps, {
       open,
@@ -104,6 +109,7 @@ export class StoreManager implements SnapshotManager {
   }
 
   async close(): Promise<void> {
+    this.#reader.close();
     await Promise.all([this.#watch.stop(), this.#continuousBackup.close()]);
     const opened = await this.#opening?.catch(() => null);
     opened?.close();
@@ -226,6 +232,12 @@ export class StoreManager implements SnapshotManager {
 
   take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot> {
     return this.#taker.take(request, signal);
+  }
+
+  /** S35: compares etcd with the end of a stored lineage. A watch shares the read with it. */
+  async compare({ lineage, endpoint }: LogOwner, signal: AbortSignal): Promise<HistoryVerdict> {
+    const comparison = { endpoint, reader: this.#reader, clock: this.#deps.clock, signal };
+    return compareWithStored(await this.open(), lineage, comparison);
   }
 
   /** The latest snapshot that was taken before a disruptive change. */

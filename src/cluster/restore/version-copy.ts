@@ -127,7 +127,6 @@ async function upload(
       trigger: 'before-change',
     },
     past: { newest: null, isInDoubt: false },
-    withHashKv: false,
     signal,
     wallTime: () => clock.wallTime(),
   });

@@ -114,7 +114,8 @@ async function continueLog(
       problem: 'The data belongs to another cluster than the newest snapshot of its lineage.',
     };
   }
-  if (data.revision > end.revision) {
+  // S35: changes that were stored during the read of the digests may only need to be verified.
+  if (data.revision > end.revision || !end.isRestorable) {
     const endpoint = stoppedLogSource(data, host.history);
     const owner = { lineage: request.lineage, endpoint };
     // The snapshot makes up for a failure, or reports a broken backup store.

@@ -47,6 +47,7 @@ export function realShutdownHost(deps: ShutdownHostDeps): ShutdownHost {
     readStoppedData: () => readStoppedData(dataDir),
     history: {
       eventsFrom: (revision) => readEventsFrom(databaseIn(dataDir), revision),
+      snapshot: async (bounds) => (await streamOf(databaseIn(dataDir)))(bounds),
       leases: () => readDatabaseLeases(databaseIn(dataDir)),
     },
     // Changes to users, roles and leases do not raise the revision.

@@ -55,7 +55,6 @@ export async function saveStoppedDatabase(
     },
     // Compare only with this snapshot. A later one from another member does not mean a rollback.
     past: { newest, isInDoubt: false },
-    withHashKv: false,
     signal,
     wallTime: () => clock.wallTime(),
     ...environment,
@@ -74,7 +73,6 @@ function sourceOf(database: StoppedDatabase, newest: Previous): SnapshotSource {
   return {
     status: async () => ({ revision, raftTerm, raftAppliedIndex, version }),
     members: async () => members.map((one) => asVoter(one, newest)),
-    hashKv: () => Promise.reject(new Error('A stopped etcd cannot hash its keys.')),
     stream,
     isSilent: async () => false,
   };

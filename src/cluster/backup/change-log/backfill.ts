@@ -12,11 +12,10 @@ import type { ChangeSpool } from './change-spool.ts';
 import { findLatestLogBase } from './find-log-to-continue.ts';
 import type { LogSource } from './log-source.ts';
 import { findLogStart } from './log-start.ts';
+import { LogVerifier, type VerifierDeps } from './log-verifier.ts';
 import type { RecordQueue } from './record-queue.ts';
 
-interface BackfillDeps {
-  readonly endpoint: LogSource;
-  readonly clock: Clock;
+interface BackfillDeps extends VerifierDeps {
   readonly delayMs: number;
   readonly spool: ChangeSpool;
   readonly records: RecordQueue;
@@ -44,16 +43,11 @@ export async function backfill(snapshotId: string, deps: BackfillDeps): Promise<
   await upload();
   // A lagging member would otherwise appear to have been rolled back.
   await endpoint.linearizableRead({ signal });
-  const base = await findLatestLogBase(view, {
-    lineage,
-    endpoint,
-    listing: { entries: older },
-    signal,
-  });
+  const base = await findLatestLogBase(view, { lineage, listing: { entries: older }, signal });
   // S34: the previous change log may be unencrypted, or have a key that is no longer trusted.
   if (base === null || base.record.encryptionKeyId !== encryptionKeyId) return true;
   const log = await findLogStart(view, base.id, { files: spool.files, signal, isEarlier: true });
-  if (log.anchor.after.revision >= revision) return true;
+  if (log.end.point.revision >= revision) return true;
   const source = asOf(snapshot, deps);
   if (log.usersMark !== usersMark && !log.users.haveChanged) {
     const atMs = source.clock.wallTime().getTime();
@@ -64,12 +58,15 @@ export async function backfill(snapshotId: string, deps: BackfillDeps): Promise<
       ...source,
       delayMs,
       spool,
+      verifier: new LogVerifier(deps, log),
       watchForEnd: () => new Promise(() => undefined),
       // The running change log waits for an empty spool. The last upload reports any failure.
       onProgress: () => void upload().catch(() => undefined),
     },
     log,
   );
+  // The snapshot already has these writes, so they can wait for the comparison.
+  await follower.ruleOutRevert(signal);
   await follower.catchUp(signal).finally(upload);
   return follower.end.point.revision >= revision;
 }
@@ -91,7 +88,7 @@ function asOf(snapshot: E2dEntry, { endpoint, clock }: Pick<BackfillDeps, 'endpo
     status: async (options) => ({ ...(await endpoint.status(options)), revision: last }),
     watch: async (request) => upToLast(await endpoint.watch(request)),
     grantedTime: (...args) => endpoint.grantedTime(...args),
-    hashKv: (...args) => endpoint.hashKv(...args),
+    snapshot: (...args) => endpoint.snapshot(...args),
     usersMark: (...args) => endpoint.usersMark(...args),
     linearizableRead: (...args) => endpoint.linearizableRead(...args),
     serializableRead: (...args) => endpoint.serializableRead(...args),

@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import type { ChainPoint, StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
-import { CompactedError } from '../../../adapters/etcd/client/etcd-error.ts';
+import { CompactedError, EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import type { WatchedEvent, WatchResponse } from '../../../adapters/etcd/client/watch-messages.ts';
 import type { Clock } from '../../../base/clock/clock.ts';
 import { anySignal } from '../../../base/clock/deadline.ts';
@@ -10,21 +10,23 @@ import type { ChangeSpool } from './change-spool.ts';
 import { clockStepDetector } from './clock-steps.ts';
 import { CommitTimes, type RevisionRead } from './commit-times.ts';
 import { LeaseTimes } from './lease-times.ts';
-import { LiveHashes } from './live-hashes.ts';
 import type { LogSource } from './log-source.ts';
-import type { Anchor, LogStart } from './log-start.ts';
+import type { LogStart } from './log-start.ts';
+import type { LogVerifier } from './log-verifier.ts';
 import { losesDeletions, requireUncompacted } from './lost-deletions.ts';
 import type { OpenFile } from './segment-files.ts';
-import { eventLine } from './segments/event-lines.ts';
 import { RunningHash } from './segments/running-hash.ts';
 
 /** The uncompressed size at which a segment is closed immediately. */
 const maxSegmentBytes = 8 * 1024 * 1024;
+/** How long the last segment before a stop waits for its digests. */
+const comparisonGraceMs = 1_000;
 
 export interface FollowerDeps {
   readonly endpoint: LogSource;
   readonly clock: Clock;
   readonly spool: ChangeSpool;
+  readonly verifier: LogVerifier;
   /**
    * Throws `ChangeLogEndedError` when the change log ends for a reason that an etcd watch cannot
    * detect.
@@ -32,19 +34,14 @@ export interface FollowerDeps {
   readonly watchForEnd: (signal: AbortSignal) => Promise<never>;
   readonly delayMs: number;
   /**
-   * Called when a watch starts and when a segment is ready for upload. Receives the last revision
-   * of all completed segments, and the stored and unpacked size of the new segment.
+   * Called when a watch starts, when it is verified, and when a segment is ready for upload.
+   * Receives the last revision of all completed segments, and the stored and unpacked size of the
+   * new segment.
    */
   readonly onProgress: (revision: number, sizeBytes: number, unpackedBytes: number) => void;
 }
 
-/** The segment that is being written. */
-interface OpenSegment {
-  readonly writer: OpenFile;
-  readonly before: Anchor['before'];
-}
-
-type FollowedLog = Pick<LogStart, 'start' | 'key' | 'anchor' | 'coveredMs'>;
+type FollowedLog = Pick<LogStart, 'start' | 'key' | 'seenMs' | 'coveredMs'>;
 
 /** Watches all changes in etcd and writes them to segments. */
 export class ChangeFollower {
@@ -52,11 +49,10 @@ export class ChangeFollower {
   readonly #log: FollowedLog;
   readonly #times: CommitTimes;
   readonly #leases: LeaseTimes;
-  readonly #hashes: LiveHashes;
   readonly #hasClockStepped: () => boolean;
-  #anchor: Anchor;
+  #seenMs: number;
   #hash: RunningHash;
-  #open: OpenSegment | null = null;
+  #open: OpenFile | null = null;
   /** True if the segment must be closed as soon as its last revision is complete. */
   #isCloseDue = false;
   /** True while more events of the last revision may come. */
@@ -65,8 +61,6 @@ export class ChangeFollower {
   #lastRevision = 0;
   /** The newest revision in any watch response header. Events up to it are arriving late. */
   #newestHeaderRevision = 0;
-  /** True once this watch has shown that etcd's history is the stored one. */
-  #isVerified = false;
   /** True if this etcd version can omit deletions from a watch. See `losesDeletions`. */
   #losesDeletions = false;
   /** The first revision that may lack deletions, until that has been ruled out. */
@@ -75,20 +69,18 @@ export class ChangeFollower {
   #queue: Promise<unknown> = Promise.resolve();
 
   constructor(deps: FollowerDeps, log: FollowedLog) {
-    const { anchor, coveredMs } = log;
     this.#deps = deps;
     this.#log = log;
-    this.#anchor = anchor;
-    this.#hash = new RunningHash(anchor.before);
-    this.#times = new CommitTimes({ revision: anchor.after.revision, atMs: coveredMs });
+    this.#seenMs = log.seenMs;
+    this.#hash = this.#hashAtEnd();
+    this.#times = new CommitTimes({ revision: this.#hash.revision, atMs: log.coveredMs });
     this.#hasClockStepped = clockStepDetector(deps.clock);
     this.#leases = new LeaseTimes(deps.endpoint);
-    this.#hashes = new LiveHashes(deps.endpoint, deps.clock);
   }
 
   /** The end of the last complete segment, and when its last revision was seen. */
   get end(): { readonly point: ChainPoint; readonly seenMs: number } {
-    return { point: this.#anchor.after, seenMs: this.#anchor.seenMs };
+    return { point: this.#deps.verifier.end.point, seenMs: this.#seenMs };
   }
 
   /**
@@ -96,8 +88,10 @@ export class ChangeFollower {
    * it.
    */
   isStoredUpTo({ revision }: ChainPoint): boolean {
-    const isEnd = this.#isVerified && revision === this.#anchor.after.revision;
-    return isEnd && this.#deps.spool.isStored(this.#log.start.snapshotId);
+    const { verifier, spool } = this.#deps;
+    const isEtcdHistory = verifier.verifiedRevision !== null || verifier.isRevertRuledOut;
+    const isEnd = isEtcdHistory && revision === this.end.point.revision;
+    return isEnd && spool.isStored(this.#log.start.snapshotId);
   }
 
   /**
@@ -105,7 +99,7 @@ export class ChangeFollower {
    */
   async noteRead(read: RevisionRead, signal: AbortSignal): Promise<void> {
     const isStalled = this.#times.newest > this.#lastRevision;
-    if (read.revision >= this.#anchor.after.revision) this.#times.note(read);
+    if (read.revision >= this.end.point.revision) this.#times.note(read);
     this.#requireNoLostSegment();
     // If all events of the newest revision were dropped, the watch sends nothing at all.
     if (!isStalled || !this.#losesDeletions) return;
@@ -127,13 +121,29 @@ export class ChangeFollower {
   /** Follows up to the member's current revision, which needs no quorum. Throws like `follow`. */
   async catchUp(signal: AbortSignal): Promise<void> {
     const { revision } = await this.#deps.endpoint.status({ signal });
-    if (revision > this.#anchor.after.revision) await this.#followUpTo(revision, signal);
+    if (revision > this.end.point.revision) await this.#followUpTo(revision, signal);
+  }
+
+  /** Compares etcd with the log while no watch runs, if a revert is possible. Throws like `follow`. */
+  async ruleOutRevert(signal: AbortSignal): Promise<void> {
+    const { verifier, endpoint } = this.#deps;
+    if (verifier.isRevertRuledOut) return;
+    // A lagging member has nothing to add, and would appear to have been rolled back.
+    if ((await endpoint.status({ signal })).revision < this.end.point.revision) return;
+    verifier.reset();
+    verifier.conclude(await verifier.compare(signal), signal);
+  }
+
+  #hashAtEnd(): RunningHash {
+    const { point, hash } = this.#deps.verifier.end;
+    return new RunningHash({ revision: point.revision, digest: hash });
   }
 
   async #followUpTo(revision: number, signal: AbortSignal): Promise<void> {
-    this.#hash = new RunningHash(this.#anchor.before);
+    this.#hash = this.#hashAtEnd();
     this.#lastRevision = this.#hash.revision;
-    [this.#isVerified, this.#uncheckedRevision] = [false, null];
+    this.#uncheckedRevision = null;
+    this.#deps.verifier.reset();
     this.#losesDeletions = losesDeletions((await this.#deps.endpoint.status({ signal })).version);
     // Some leases may have been recorded only in a segment that was discarded.
     this.#leases.forget();
@@ -147,6 +157,7 @@ export class ChangeFollower {
       await this.#watch(revision, watchSignal, abort);
     } catch (error) {
       controller.signal.throwIfAborted();
+      if (error instanceof EtcdError && !signal.aborted) this.#deps.verifier.noteBrokenConnection();
       throw error;
     } finally {
       controller.abort();
@@ -155,20 +166,36 @@ export class ChangeFollower {
   }
 
   async #watch(upTo: number, signal: AbortSignal, abort: (error: unknown) => void): Promise<void> {
-    const { endpoint, spool } = this.#deps;
+    const { endpoint, spool, clock } = this.#deps;
     const responses = await endpoint.watch({ from: this.#lastRevision + 1, signal });
-    let hasStarted = false;
+    let verifying: Promise<void> | undefined;
     for await (const response of responses) {
-      if (!hasStarted) this.#onWatchStarted(response);
-      hasStarted = true;
+      if (verifying === undefined) this.#onWatchStarted(response);
+      verifying ??= this.#verify(upTo, signal).catch(abort);
       await this.#serialize(() => this.#handleResponse(response, signal, abort));
-      if (spool.isFull || (this.#lastRevision >= upTo && !this.#isPartial)) return;
+      if (spool.isFull || (this.#lastRevision >= upTo && !this.#isPartial)) break;
     }
+    await Promise.race([verifying, pause(comparisonGraceMs, clock, signal)]);
+    signal.throwIfAborted();
+  }
+
+  /** S35: runs alongside the watch, so that writes reach the backup during the read. */
+  async #verify(upTo: number, signal: AbortSignal): Promise<void> {
+    const { verifier, onProgress } = this.#deps;
+    const result = await verifier.compare(signal);
+    await this.#serialize(async () => {
+      signal.throwIfAborted();
+      verifier.conclude(result, signal);
+    });
+    // Such a log is only completed, at a stop or up to the next snapshot.
+    if (result.verdict === 'undigested' && !Number.isFinite(upTo))
+      throw new ChangeLogEndedError('it has no digest to compare with etcd');
+    onProgress(this.end.point.revision, 0, 0);
   }
 
   /** S6: a stored change log must never be continued with a different history. */
   #onWatchStarted({ revision }: WatchResponse): void {
-    const { after } = this.#anchor;
+    const after = this.end.point;
     this.#newestHeaderRevision = revision;
     if (revision < after.revision) {
       const detail = `etcd is at revision ${revision}, but the backup store has ${after.revision}`;
@@ -193,18 +220,14 @@ export class ChangeFollower {
       }
       this.#lastRevision = revision;
       this.#isPartial = true;
-      if (revision <= this.#anchor.after.revision) this.#rehashEvents(revision, events);
-      else {
-        this.#open ??= await this.#openSegment(signal, abort);
-        await this.#write(this.#open, { revision, events }, signal);
-      }
+      this.#open ??= await this.#openSegment(signal, abort);
+      await this.#write(this.#open, { revision, events }, signal);
     }
     this.#isPartial = response.isPartial;
     this.#newestHeaderRevision = Math.max(this.#newestHeaderRevision, response.revision);
     if (response.isPartial) return;
-    if (this.#lastRevision === this.#anchor.after.revision && !this.#isVerified) this.#verify();
-    if (this.#isCloseDue || (this.#open?.writer.bytes ?? 0) >= maxSegmentBytes)
-      await this.#close(signal);
+    this.#deps.verifier.commit();
+    if (this.#isCloseDue || (this.#open?.bytes ?? 0) >= maxSegmentBytes) await this.#close(signal);
   }
 
   /**
@@ -237,47 +260,28 @@ export class ChangeFollower {
     throw new ChangeLogEndedError('a segment was lost before it could be stored');
   }
 
-  /** Compares the last segment, which was read again, with the stored one. */
-  #verify(): void {
-    this.#hash.seal();
-    const { after } = this.#anchor;
-    const { revision, mark } = this.#hash.point;
-    if (revision !== after.revision || mark !== after.mark) {
-      throw new ChangeLogDivergedError(
-        `revision ${after.revision} in etcd differs from the one in the backup store`,
-      );
-    }
-    this.#isVerified = true;
-  }
-
-  #rehashEvents(revision: number, events: readonly StoredEvent[]): void {
-    for (const event of events) this.#hash.add(revision, eventLine(event));
-  }
-
   async #write(
-    { writer }: OpenSegment,
+    writer: OpenFile,
     { revision, events }: Changes,
     signal: AbortSignal,
   ): Promise<void> {
     const arrival = { toMs: this.#nowMs(), isLate: revision <= this.#newestHeaderRevision };
     const seen = this.#times.spanOf(revision, arrival);
     const leases = await this.#leases.firstSeenIn(events, signal);
-    await writer.add({ revision, seen, leases, ...this.#hashes.take(), events });
+    await writer.add({ revision, seen, leases, events });
+    this.#deps.verifier.add(revision, events);
   }
 
   /** Starts a segment, which is closed after the delay. */
-  async #openSegment(signal: AbortSignal, abort: (error: unknown) => void): Promise<OpenSegment> {
-    this.#verify();
+  async #openSegment(signal: AbortSignal, abort: (error: unknown) => void): Promise<OpenFile> {
     this.#requireNoLostSegment();
-    const before = { revision: this.#hash.revision, digest: this.#hash.digest };
-    const writer = await this.#deps.spool.files.begin(this.#log.start, this.#hash);
-    const open = { writer, before };
+    const open = await this.#deps.spool.files.begin(this.#log.start, this.#hash);
     this.#closeLater(open, signal).catch(abort);
     return open;
   }
 
   /** While earlier segments are waiting for upload, this segment stays open until it is full. */
-  async #closeLater(open: OpenSegment, signal: AbortSignal): Promise<void> {
+  async #closeLater(open: OpenFile, signal: AbortSignal): Promise<void> {
     const { clock, delayMs, spool } = this.#deps;
     await pause(delayMs, clock, signal);
     await spool.emptied(this.#log.start.snapshotId, { signal });
@@ -289,17 +293,16 @@ export class ChangeFollower {
   }
 
   async #close(signal: AbortSignal): Promise<void> {
-    if (this.#open === null) return;
+    if (this.#open === null || this.#deps.verifier.hasDiverged) return;
     await this.#ruleOutLostDeletions(signal);
-    const { writer, before } = this.#open;
-    const { spool, onProgress } = this.#deps;
+    const writer = this.#open;
+    const { spool, verifier, onProgress } = this.#deps;
     const { start, key } = this.#log;
-    const closed = await writer.close();
+    const closed = await verifier.closeSegment(this.#hash, (proof) => writer.close(proof));
     const { last, seenMs } = closed.name;
     [this.#open, this.#isCloseDue] = [null, false];
-    this.#anchor = { before, after: this.#hash.point, seenMs };
+    this.#seenMs = seenMs;
     spool.put({ ...closed, start, key });
-    this.#hashes.ask(last, signal);
     onProgress(last, closed.sizeBytes, writer.bytes);
   }
 
@@ -311,7 +314,7 @@ export class ChangeFollower {
     const abortedSignal = AbortSignal.abort();
     // If the segment cannot be written now, the next watch also fetches it again.
     if (!this.#isPartial) await this.#close(abortedSignal).catch(() => undefined);
-    await this.#open?.writer.discard();
+    await this.#open?.discard();
     [this.#open, this.#isCloseDue, this.#isPartial] = [null, false, false];
   }
 

@@ -1,8 +1,10 @@
 import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
 import { CompactedError } from '../../../adapters/etcd/client/etcd-error.ts';
 import type { Clock } from '../../../base/clock/clock.ts';
+import { deadline, linkedTo } from '../../../base/clock/deadline.ts';
 import { pause } from '../../../base/clock/pause.ts';
 import { textOf } from '../../../base/errors/e2d-error.ts';
+import type { DigestReader } from '../digests/digest-reader.ts';
 import type { StoreView } from '../open-snapshots.ts';
 import { ChangeFollower } from './change-follower.ts';
 import {
@@ -16,10 +18,12 @@ import type { ChangeSpool } from './change-spool.ts';
 import { CoverageWatch } from './coverage-watch.ts';
 import type { LogSource } from './log-source.ts';
 import { findLogStart, type LogStart } from './log-start.ts';
+import { LogVerifier } from './log-verifier.ts';
 import type { RecordQueue } from './record-queue.ts';
 import { watchChangeLog } from './watch-change-log.ts';
 
 const retryMs = 2_000;
+const lastComparisonMs = 20_000;
 
 export interface ChangeLogDeps {
   readonly snapshotId: string;
@@ -30,6 +34,7 @@ export interface ChangeLogDeps {
   readonly delayMs: number;
   readonly spool: ChangeSpool;
   readonly records: RecordQueue;
+  readonly reader: DigestReader;
   readonly open: () => Promise<StoreView>;
   /** Called if etcd's history differs from this change log, as it does after a rollback. */
   readonly onAbandoned: () => void;
@@ -41,6 +46,7 @@ export type LogState = Omit<FollowedChanges, 'snapshotId' | 'waits'>;
 interface LogSession {
   readonly log: LogStart;
   readonly follower: ChangeFollower;
+  readonly verifier: LogVerifier;
   readonly coverage: CoverageWatch;
 }
 
@@ -118,12 +124,33 @@ export class ChangeLog {
     this.#update({ ended: missingSegmentError(revision).message, restorableUpTo: revision });
   }
 
-  async recordIdle(signal: AbortSignal): Promise<void> {
-    await this.#session?.coverage.finish(signal);
+  /** S35: ends this change log, because the backup store also has another history after it. */
+  endAtFork(): void {
+    this.#deps.onAbandoned();
+    this.#update({ ended: 'the backup store has two different histories' });
+  }
+
+  /**
+   * Verifies the stored changes if there is time, so that a restore need not ask about them, and
+   * records that nothing follows them. Throws `ChangeLogEndedError` if they are not usable.
+   */
+  async finish(signal: AbortSignal): Promise<void> {
+    const link = linkedTo(signal);
+    try {
+      const limit = deadline(lastComparisonMs, link.signal, this.#deps.clock);
+      await this.#session?.follower.ruleOutRevert(limit).catch((error: unknown) => {
+        if (error instanceof ChangeLogEndedError) throw error;
+      });
+      await this.#session?.coverage.finish(signal);
+    } finally {
+      if (this.#deps.records.hasWarning) await this.#deps.records.flush(signal);
+      link.abort(undefined);
+      link.release();
+    }
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    const { clock, spool, onProblem, onAbandoned } = this.#deps;
+    const { clock, spool, records, onProblem, onAbandoned } = this.#deps;
     for (;;) {
       try {
         this.#session ??= await this.#openSession(signal);
@@ -131,7 +158,10 @@ export class ChangeLog {
         await spool.emptied(this.snapshotId, { signal });
       } catch (error) {
         signal.throwIfAborted();
-        if (error instanceof ChangeLogDivergedError) onAbandoned();
+        if (error instanceof ChangeLogDivergedError) {
+          onAbandoned();
+          await records.flush(signal);
+        }
         if (error instanceof ChangeLogSupersededError) return this.#update({ isSuperseded: true });
         await this.#recordGap(error, signal);
         const ended = changeLogEndReason(error);
@@ -155,7 +185,6 @@ export class ChangeLog {
     const { records, clock } = this.#deps;
     const { log, follower } = this.#session;
     const [{ point }, upTo] = [follower.end, error.oldestRevision - 1];
-    // In this case only the last segment was compacted. It was needed only for comparison.
     if (upTo <= point.revision) return;
     records.add(log.start, { ...point, kind: 'gap', upTo, atMs: clock.wallTime().getTime() });
     await records.flush(signal);
@@ -167,17 +196,19 @@ export class ChangeLog {
     const view = await open();
     const log =
       this.#deps.start ?? (await findLogStart(view, snapshotId, { files: spool.files, signal }));
-    this.storedRevision = Math.max(this.storedRevision, log.anchor.after.revision);
+    this.storedRevision = Math.max(this.storedRevision, log.end.point.revision);
     let { storedBytes, unpackedBytes } = log;
     const storedRevision = () => (spool.isHeld(snapshotId) ? null : this.storedRevision);
     const { catalogue, keys } = view;
     const watched = { catalogue, keys, snapshotId, storedRevision, listedMs: clock.nowMs() };
+    const verifier = new LogVerifier(this.#deps, log);
     const follower: ChangeFollower = new ChangeFollower(
       {
         endpoint,
         clock,
         delayMs,
         spool,
+        verifier,
         watchForEnd: (watchSignal) =>
           Promise.race([
             coverage.watch(watchSignal),
@@ -195,12 +226,13 @@ export class ChangeLog {
     const onUsersChanged = () => this.#update(usersChanged);
     const deps = { endpoint, clock, delayMs, log, follower, records, onUsersChanged };
     const coverage = new CoverageWatch(deps);
-    return { log, follower, coverage };
+    return { log, follower, verifier, coverage };
   }
 
   #update(patch: Partial<LogState>): void {
-    const { isStuck: _, ...previous } = this.state ?? { revision: 0 };
-    this.state = { ...previous, ...patch };
+    const { isStuck: _, verifiedRevision: __, ...previous } = this.state ?? { revision: 0 };
+    const verifiedRevision = this.#session?.verifier.verifiedRevision ?? null;
+    this.state = { ...previous, ...patch, ...(verifiedRevision !== null && { verifiedRevision }) };
     this.onChange();
   }
 }

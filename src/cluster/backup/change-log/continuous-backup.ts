@@ -9,6 +9,7 @@ import { deadline } from '../../../base/clock/deadline.ts';
 import { pause } from '../../../base/clock/pause.ts';
 import type { SnapshotConfig } from '../../../base/config/node-config.ts';
 import { E2dError, textOf } from '../../../base/errors/e2d-error.ts';
+import type { DigestReader } from '../digests/digest-reader.ts';
 import type { StoreView } from '../open-snapshots.ts';
 import { backfill } from './backfill.ts';
 import { BackgroundCompaction } from './background-compaction.ts';
@@ -32,6 +33,7 @@ const backfillRetryMs = 5_000;
 interface ContinuousBackupDeps {
   readonly clock: Clock;
   readonly files: SegmentFiles;
+  readonly reader: DigestReader;
   readonly config: Pick<SnapshotConfig, 'backupDelayMs' | 'isCompacting'>;
   /** Opens the backup store, or returns it if it is already open. */
   readonly open: () => Promise<StoreView>;
@@ -124,9 +126,9 @@ export class ContinuousBackup {
 
   /** S30: leaves no gap before a snapshot while etcd has the revisions. It stops with `log`. */
   async #backfill({ endpoint, stopSignal }: ChangeLog): Promise<void> {
-    const { clock, config, open, onProblem } = this.#deps;
+    const { clock, config, onProblem } = this.#deps;
     const delayMs = config.backupDelayMs ?? defaultDelayMs;
-    const parts = { endpoint, clock, delayMs, open, spool: this.#spool, records: this.#records };
+    const parts = { ...this.#deps, endpoint, delayMs, spool: this.#spool, records: this.#records };
     for (const snapshotId of this.#unreached) {
       for (;;) {
         stopSignal.throwIfAborted();
@@ -161,7 +163,8 @@ export class ContinuousBackup {
       const saved = await save((snapshot) => {
         const { snapshotId } = snapshot.start;
         void this.#early?.discard();
-        const log = this.#createLog({ snapshotId, endpoint, start: startOfEmptyLog(snapshot) });
+        const start = startOfEmptyLog(snapshot, this.#deps.reader.runOf(endpoint)?.id);
+        const log = this.#createLog({ snapshotId, endpoint, start });
         const deps = { clock: this.#deps.clock, spool: this.#spool, records: this.#records };
         early = new EarlyChangeLog(log, deps);
         this.#early = early;
@@ -198,7 +201,7 @@ export class ContinuousBackup {
     const log = this.#createLog({ snapshotId, endpoint: owner.endpoint });
     await log.catchUp(signal);
     await this.store(signal);
-    await log.recordIdle(signal);
+    await log.finish(signal);
     const isComplete = !log.lacksUsers && !this.#spool.lost.has(snapshotId);
     return isComplete ? Math.max(log.storedRevision, log.state?.revision ?? 0) : null;
   }
@@ -211,6 +214,11 @@ export class ContinuousBackup {
   /** Notes a gap that a listing has shown. It ends that change log, if this node writes it. */
   noteGap({ snapshotId, afterRevision }: ChangeLogGap): void {
     if (snapshotId === this.followedId) this.#log?.endAtGap(afterRevision);
+  }
+
+  /** Notes that a listing has shown another history. The next snapshot then starts a new one. */
+  noteFork(snapshotId: string): void {
+    if (snapshotId === this.followedId) this.#log?.endAtFork();
   }
 
   async #storeLast(previous: Promise<unknown>, signal: AbortSignal, owner: LogOwner | undefined) {
@@ -240,7 +248,7 @@ export class ContinuousBackup {
         ? own
         : this.#createLog({ snapshotId: own.snapshotId, endpoint });
     }
-    const base = await findLatestLogBase(await this.#deps.open(), { lineage, endpoint, signal });
+    const base = await findLatestLogBase(await this.#deps.open(), { lineage, signal });
     const newest = this.#newest?.lineage === lineage ? this.#newest : null;
     for (const id of new Set([base?.id, newest?.id])) {
       if (id !== undefined && id !== snapshotId)
@@ -254,7 +262,7 @@ export class ContinuousBackup {
     this.#log = log;
     await log?.catchUp(signal);
     const stored = await this.store(signal);
-    await log?.recordIdle(signal);
+    await log?.finish(signal);
     return stored;
   }
 
@@ -280,9 +288,8 @@ export class ContinuousBackup {
   async #store(signal: AbortSignal): Promise<StoredChanges | null> {
     const { clock, config, open } = this.#deps;
     const { objects } = (await open()).catalogue.store;
-    // A restore must know of changed users before it sees the segments after the change.
-    if (this.#records.hasWarning) await this.#records.flush(signal);
     for (;;) {
+      if (this.#records.hasWarning) await this.#records.storeWarnings(signal);
       const segment = await this.#spool.storeFirst(objects, { signal });
       const log = this.#log;
       if (segment === null) {
@@ -307,11 +314,12 @@ export class ContinuousBackup {
   }
 
   #createLog(request: Pick<ChangeLogDeps, 'snapshotId' | 'endpoint' | 'start'>): ChangeLog {
-    const { clock, config, open, onProblem } = this.#deps;
+    const { clock, config, open, reader, onProblem } = this.#deps;
     return new ChangeLog({
       ...request,
       clock,
       open,
+      reader,
       onProblem,
       spool: this.#spool,
       records: this.#records,

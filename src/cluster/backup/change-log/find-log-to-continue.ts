@@ -10,19 +10,16 @@ import {
   newestToContinue,
   type StoredLineageState,
 } from '../../../../machines/backup/stored-lineage.ts';
-import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import type { Clock } from '../../../base/clock/clock.ts';
+import { readHistoryEnd } from '../digests/stored-end.ts';
 import type { Listing } from '../listing/read-catalogue.ts';
 import type { OpenSnapshots, StoreView } from '../open-snapshots.ts';
-import { lastRevisionIn, listLatestChangeLogs } from './segments/list-change-logs.ts';
-
-/** Hashing reads all keys. */
-const hashTimeoutMs = 60_000;
+import { changeLogDirectoryOf } from './segments/change-log-layout.ts';
+import { listLatestChangeLogs } from './segments/list-change-logs.ts';
 
 interface ClusterLookup extends Bounds {
   readonly lineage: string;
-  readonly endpoint: Pick<EtcdEndpoint, 'hashKv'>;
   /** A listing that the caller already has. */
   readonly listing?: Pick<Listing, 'entries'>;
 }
@@ -46,18 +43,30 @@ export async function findLogToContinue(
   const nowMs = clock.wallTime().getTime();
   const withinMs = snapshots.config.fullIntervalMs;
   const record = newestToContinue({ ...stored, newest }, current, { nowMs, withinMs });
-  if (record === null) return null;
+  if (record === null || !(await endsWithDigest(record, snapshots, cluster))) return null;
   return { record, atMs: clock.nowMs() - Math.max(0, nowMs - Date.parse(record.takenAt)) };
 }
 
+/** S35: a log that an earlier release wrote last cannot be compared with etcd. */
+async function endsWithDigest(
+  record: SnapshotRecord,
+  { catalogue: { store }, keys }: StoreView,
+  { signal }: Bounds,
+): Promise<boolean> {
+  const { objects } = store;
+  const directory = changeLogDirectoryOf({ lineage: record.lineage, snapshotId: record.id });
+  const listed = new Map([[record.id, await objects.list(directory, { signal })]]);
+  const end = await readHistoryEnd([record], listed, { objects, keys, signal });
+  return end !== null && end.verified.digest !== null;
+}
+
 /**
- * Returns the latest snapshot that has a change log, or else the newest snapshot. S6: the cluster
- * may have been rolled back since, so there must be something to compare with etcd: a segment,
- * which the follower reads again, or the snapshot's hash of all keys. Returns null otherwise.
+ * Returns the latest snapshot that has a change log, or else the newest snapshot. Returns null if
+ * that one has a known defect.
  */
 export async function findLatestLogBase(
   { catalogue }: StoreView,
-  { lineage, endpoint, listing, signal }: ClusterLookup,
+  { lineage, listing, signal }: ClusterLookup,
 ): Promise<E2dEntry | null> {
   const { entries } = listing ?? (await catalogue.list({ signal }));
   const snapshotsOfLineage = latestHistory(snapshotsByLineage(entries).get(lineage) ?? []);
@@ -65,13 +74,5 @@ export async function findLatestLogBase(
   const logs = await listLatestChangeLogs(catalogue.store.objects, records, { signal });
   const entry = snapshotsOfLineage.find(({ id }) => logs.has(id)) ?? snapshotsOfLineage[0];
   if (entry === undefined || defectOf(entry) !== null) return null;
-  if (entry.proof?.withoutChanges !== undefined) return null;
-  if (lastRevisionIn(logs.get(entry.id) ?? []) > 0) return entry;
-  const { hashKv, revision } = entry.record;
-  if (hashKv === null) return null;
-  const bounds = { signal, timeoutMs: hashTimeoutMs };
-  const live = await endpoint.hashKv(revision, bounds).catch(() => null);
-  signal.throwIfAborted();
-  const isSame = live?.hash === hashKv.hash && live.compactRevision === hashKv.compactRevision;
-  return isSame ? entry : null;
+  return entry.proof?.withoutChanges === undefined ? entry : null;
 }

@@ -5,7 +5,7 @@ import type { WatchedEvent, WatchResponse } from '../../../adapters/etcd/client/
 
 /** What a change log is read from: a running etcd, or the database of one that has stopped. */
 export interface LogSource
-  extends Pick<EtcdEndpoint, 'watch' | 'grantedTime' | 'hashKv' | 'usersMark'> {
+  extends Pick<EtcdEndpoint, 'watch' | 'grantedTime' | 'snapshot' | 'usersMark'> {
   status(
     options?: Parameters<EtcdEndpoint['status']>[0],
   ): Promise<Pick<MemberStatus, 'revision' | 'raftAppliedIndex' | 'version'>>;
@@ -14,7 +14,7 @@ export interface LogSource
 }
 
 /** The history in the database of a stopped etcd. */
-export interface StoppedHistory {
+export interface StoppedHistory extends Pick<EtcdEndpoint, 'snapshot'> {
   /** Yields the events from a revision on, in order. Throws `CompactedError` if any are gone. */
   eventsFrom(revision: number): AsyncIterable<WatchedEvent>;
   /** Returns the TTL in seconds that each lease was granted with. */
@@ -51,7 +51,7 @@ export function stoppedLogSource(
     },
     linearizableRead: unavailable,
     serializableRead: unavailable,
-    hashKv: unavailable,
+    snapshot: (options) => history.snapshot(options),
     usersMark: unavailable,
   };
 }

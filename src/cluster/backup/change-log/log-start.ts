@@ -2,6 +2,7 @@ import type { ChainPoint } from '../../../../machines/backup/change-log-segments
 import { snapshotsByLineage } from '../../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import type { Bounds, ObjectStore } from '../../../adapters/object-stores/object-store.ts';
+import { readLogEnd, type StoredEnd } from '../digests/stored-end.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Listing } from '../listing/read-catalogue.ts';
 import type { StoreView } from '../open-snapshots.ts';
@@ -12,17 +13,6 @@ import { listChangeLogs } from './segments/list-change-logs.ts';
 import { type ChangeLogBase, RunningHash } from './segments/running-hash.ts';
 import { requireBaseSnapshot } from './watch-change-log.ts';
 
-/**
- * The last complete segment. The follower reads it from etcd again after a restart or a takeover,
- * which shows whether etcd's history is still the stored one.
- */
-export interface Anchor {
-  readonly before: { readonly revision: number; readonly digest: string };
-  readonly after: ChainPoint;
-  /** When its last revision was seen, by the wall clock. */
-  readonly seenMs: number;
-}
-
 /** A snapshot whose revision is fixed. Its upload may still be under way. */
 export interface StartedSnapshot {
   readonly start: ChangeLogBase;
@@ -30,12 +20,16 @@ export interface StartedSnapshot {
   /** A fingerprint of etcd's users and roles. */
   readonly usersMark: string | undefined;
   readonly takenAtMs: number;
+  /** Resolves to its digest once its database has been read, or to null if that gave none. */
+  readonly scanned?: Promise<string | null>;
 }
 
 /** Where a node starts or continues a change log. */
 export interface LogStart extends Omit<StartedSnapshot, 'takenAtMs'> {
-  readonly anchor: Anchor;
-  /** The last time at which the cluster is known to have had no later revision than the anchor. */
+  readonly end: StoredEnd;
+  /** When the last revision was seen, by the wall clock. */
+  readonly seenMs: number;
+  /** The last time at which the cluster is known to have had no later revision than `end`. */
   readonly coveredMs: number;
   /**
    * Whether users or roles have changed since the snapshot, and the last point without a change.
@@ -45,11 +39,16 @@ export interface LogStart extends Omit<StartedSnapshot, 'takenAtMs'> {
   readonly unpackedBytes: number;
 }
 
-export function startOfEmptyLog({ takenAtMs, ...snapshot }: StartedSnapshot): LogStart {
-  const { revision, digest, point } = RunningHash.from(snapshot.start, snapshot.key);
+/** `run` is the ID of the etcd process that the snapshot comes from. */
+export function startOfEmptyLog(
+  { takenAtMs, ...snapshot }: StartedSnapshot,
+  run?: string,
+): LogStart {
+  const { revision, digest: hash, point } = RunningHash.from(snapshot.start, snapshot.key);
   return {
     ...snapshot,
-    anchor: { before: { revision, digest }, after: point, seenMs: takenAtMs },
+    end: { point, hash, verified: { revision, hash, digest: null }, run },
+    seenMs: takenAtMs,
     coveredMs: takenAtMs,
     users: { sameAt: point, haveChanged: false },
     storedBytes: 0,
@@ -85,9 +84,8 @@ export async function findLogStart(
   const { start, key, end, coverage, storedBytes } = log;
   const { usersMark, takenAt } = record;
   const empty = startOfEmptyLog({ start, key, usersMark, takenAtMs: Date.parse(takenAt) });
-  const last = log.segments.at(-1);
-  const before = last && (await files.pointBefore(last, { objects, keys, signal }));
-  const anchor = last && before ? { before, after: end, seenMs: last.seenMs } : empty.anchor;
+  const stored = await readLogEnd(record, log, { objects, keys, signal });
+  const { seenMs } = log.segments.at(-1) ?? empty;
   const marks = new Map(log.points.map(({ revision, mark }) => [revision, mark]));
   const idle = coverage
     .filter(({ kind, revision, mark }) => kind === 'idle' && marks.get(revision) === mark)
@@ -99,9 +97,9 @@ export async function findLogStart(
     sameAt: idle ? { revision: idle.revision, mark: idle.mark } : empty.users.sameAt,
     haveChanged: coverage.some(({ kind }) => kind === 'users'),
   };
-  const coveredMs = Math.max(anchor.seenMs, idle?.atMs ?? 0);
+  const coveredMs = Math.max(seenMs, idle?.atMs ?? 0);
   const unpackedBytes = await files.unpackedBytes(log.segments, { objects, keys, signal });
-  return { ...empty, anchor, coveredMs, users, storedBytes, unpackedBytes };
+  return { ...empty, end: stored, seenMs, coveredMs, users, storedBytes, unpackedBytes };
 }
 
 async function hasNewerLog(

@@ -15,7 +15,10 @@ interface QueueDeps {
 interface QueuedRecord {
   readonly start: ChangeLogBase;
   readonly record: CoverageRecord;
+  readonly body: string;
 }
+
+const proofKinds: readonly CoverageRecord['kind'][] = ['unverified', 'verified', 'diverged'];
 
 /** Writes coverage records to the backup store, in order. */
 export class RecordQueue {
@@ -27,14 +30,17 @@ export class RecordQueue {
     this.#deps = deps;
   }
 
-  /** True while a `users` or `gap` record waits. */
+  /** True while any record other than `idle` waits. */
   get hasWarning(): boolean {
     return this.#queued.some(({ record }) => record.kind !== 'idle');
   }
 
   /** A new record replaces a waiting `idle` record, so an outage does not make the queue grow. */
-  add(start: ChangeLogBase, record: CoverageRecord): void {
-    this.#queued = [...this.#queued.filter((one) => one.record.kind !== 'idle'), { start, record }];
+  add(start: ChangeLogBase, record: CoverageRecord, body = `${record.kind}\n`): void {
+    this.#queued = [
+      ...this.#queued.filter((one) => one.record.kind !== 'idle'),
+      { start, record, body },
+    ];
   }
 
   discard(snapshotId: string): void {
@@ -52,6 +58,20 @@ export class RecordQueue {
     await this.#flushing;
   }
 
+  /**
+   * A restore must know of changed users, and of unverified segments, before it sees the next
+   * segment. S35: rejects if a record about verification cannot be stored.
+   */
+  async storeWarnings(signal: AbortSignal): Promise<void> {
+    const isProofDue = () =>
+      this.#queued.some(
+        ({ start, record }) =>
+          proofKinds.includes(record.kind) && !this.#deps.isHeld(start.snapshotId),
+      );
+    if (!isProofDue()) await this.flush(signal);
+    while (isProofDue()) await (this.#flushing ?? this.#storeAll(signal));
+  }
+
   /** Does not wait, and does nothing while an upload is under way. */
   startFlush(signal: AbortSignal): void {
     this.#flushing ??= this.#storeAll(signal)
@@ -66,7 +86,7 @@ export class RecordQueue {
     for (;;) {
       const next = this.#queued.find(({ start }) => !isHeld(start.snapshotId));
       if (next === undefined) return;
-      const body = `${next.record.kind}\n`;
+      const { body } = next;
       const key = coverageRecordKey(next.start, next.record);
       await (await objects()).create(key, textBody(body), { signal }).catch((error: unknown) => {
         if (!isAlreadyExistsError(error)) throw error;

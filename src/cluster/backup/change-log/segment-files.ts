@@ -4,7 +4,6 @@ import type { Segment } from '../../../../machines/backup/change-log-segments.ts
 import { neededFreeBytes } from '../../../../machines/defrag/disk-space.ts';
 import type { Bounds, ObjectStore } from '../../../adapters/object-stores/object-store.ts';
 import { freeBytesIn } from '../../../base/preflight/free-space.ts';
-import { hashBefore } from './segments/read-segment.ts';
 import type { ChangeLogBase, RunningHash } from './segments/running-hash.ts';
 import { SegmentWriter } from './segments/segment-writer.ts';
 import { storeSegment, type WrittenSegment } from './segments/store-segment.ts';
@@ -23,8 +22,6 @@ export interface SegmentFiles {
   remove(path: string): Promise<void>;
   /** Tells whether disk space was low when the latest segment began. */
   isDiskLow?(): boolean;
-  /** Returns the running hash before a stored segment. */
-  pointBefore(segment: Segment, from: SegmentSource): ReturnType<typeof hashBefore>;
   /** Estimates the size of stored segments without compression. */
   unpackedBytes(segments: readonly Segment[], from: SegmentSource): Promise<number>;
 }
@@ -48,8 +45,6 @@ export function segmentFilesIn(stateDir: string): SegmentFiles {
     },
     store: storeSegment,
     remove: (path) => rm(path, { force: true }),
-    pointBefore: async (segment, { objects, keys, signal }) =>
-      hashBefore(segment, await objects.read(segment.key, { signal }), keys),
     unpackedBytes: estimateUnpackedBytes,
   };
 }

@@ -2,8 +2,6 @@ import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
 import { EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import type { SnapshotSource } from './snapshot-source.ts';
 
-/** Hashing all keys of a large database is slow. */
-const hashTimeoutMs = 5 * 60_000;
 const readTimeoutMs = 5_000;
 
 /** An etcd member as a source of snapshots. */
@@ -12,8 +10,6 @@ export function snapshotSourceOf(endpoint: EtcdEndpoint): SnapshotSource {
     status: (bounds) => endpoint.status(bounds),
     members: async (bounds) =>
       (await endpoint.memberList({ ...bounds, linearizable: false })).members,
-    hashKv: (revision, bounds) =>
-      endpoint.hashKv(revision, { ...bounds, timeoutMs: hashTimeoutMs }),
     stream: (bounds) => endpoint.snapshot(bounds),
     isSilent: (bounds) =>
       endpoint.serializableRead({ ...bounds, timeoutMs: readTimeoutMs }).then(

@@ -18,6 +18,8 @@ import type { Timers } from '../../../base/clock/clock.ts';
 import { anySignal, deadline } from '../../../base/clock/deadline.ts';
 import type { E2dError } from '../../../base/errors/e2d-error.ts';
 import { corruptError } from '../../../base/errors/format-errors.ts';
+import type { ScanDatabase } from '../digests/scan-database.ts';
+import { sealProof } from '../digests/sealed-proof.ts';
 import { ByteCounter } from '../formats/byte-counter.ts';
 import { type PackSummary, packSnapshot } from '../formats/pack-snapshot.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
@@ -29,12 +31,8 @@ import {
   type UploadMarker,
   uploadMarkerKey,
 } from '../listing/layout.ts';
-import {
-  type HashKv,
-  type OnProgress,
-  type SnapshotSource,
-  withProgress,
-} from './snapshot-source.ts';
+import { type ScanOptions, SnapshotScan } from './snapshot-scan.ts';
+import { type OnProgress, type SnapshotSource, withProgress } from './snapshot-source.ts';
 import { withStallGuard } from './stall-guard.ts';
 
 /** The part of a snapshot's record that comes neither from etcd nor from the data. */
@@ -55,7 +53,7 @@ export type SnapshotDescription = Pick<
   readonly machines?: Readonly<Record<string, string>>;
 };
 
-export interface SaveSnapshotOptions extends SaveEnvironment {
+export interface SaveSnapshotOptions extends SaveEnvironment, ScanOptions {
   readonly source: SnapshotSource;
   readonly store: OpenStore;
   readonly describe: SnapshotDescription;
@@ -68,14 +66,8 @@ export interface SaveSnapshotOptions extends SaveEnvironment {
   readonly compression: 'gzip' | 'none';
   /** Null for a snapshot that is not encrypted. */
   readonly key: SnapshotKey | null;
-  /**
-   * Records a hash of all keys, which a restore test can verify. etcd must read all keys to compute
-   * it. If hashing fails, the snapshot is taken without it.
-   */
-  readonly withHashKv: boolean;
   /** Called once the ID and the revision are fixed, before anything slow begins. */
   readonly onStarted?: (uploadMarker: { id: string; revision: number; takenAtMs: number }) => void;
-  readonly onHashFailed?: (problem: unknown) => void;
   readonly signal: AbortSignal;
   readonly onProgress?: OnProgress;
   /**
@@ -86,11 +78,12 @@ export interface SaveSnapshotOptions extends SaveEnvironment {
   readonly wallTime: () => Date;
 }
 
-/** Replaces the system's randomness and timers, so that a simulated snapshot is repeatable. */
+/** What a snapshot needs from its machine. The simulation replaces it. */
 export interface SaveEnvironment {
   /** Returns six random hexadecimal digits, which make the ID of the snapshot unique. */
   readonly randomSuffix?: () => string;
   readonly timers?: Timers;
+  readonly scan?: ScanDatabase;
 }
 
 const cleanupTimeoutMs = 15_000;
@@ -109,14 +102,17 @@ export async function saveSnapshot(options: SaveSnapshotOptions): Promise<Snapsh
   try {
     const facts = await gatherFacts(options, bounds);
     const upload = new Upload(options, facts.id);
+    const scanning = new SnapshotScan(facts.status.revision, options, bounds);
     try {
-      return await uploadAll(upload, facts, { options, bounds, cancel });
+      return await uploadAll(upload, facts, { options, bounds, cancel, scanning });
     } catch (failure) {
       const problem = controller.signal.aborted ? controller.signal.reason : failure;
       controller.abort();
       await upload.undo(problem);
       options.signal.throwIfAborted();
       throw problem;
+    } finally {
+      await scanning.discard();
     }
   } finally {
     controller.abort();
@@ -127,35 +123,20 @@ type Facts = Awaited<ReturnType<typeof gatherFacts>>;
 
 /** Queries the source before streaming, so that everything it reports is in the snapshot. */
 async function gatherFacts(options: SaveSnapshotOptions, bounds: Bounds) {
-  const { source, wallTime, withHashKv } = options;
+  const { source, wallTime } = options;
   const takenAtMs = wallTime().getTime();
   const status = await source.status(bounds);
   const members = await source.members(bounds);
   const suffix = options.randomSuffix?.() ?? randomBytes(3).toString('hex');
   const id = makeSnapshotId({ takenAtMs, revision: status.revision, suffix });
   options.onStarted?.({ id, revision: status.revision, takenAtMs });
-  const hashKv = withHashKv ? await hashAt(status.revision, options, bounds) : null;
-  return { id, takenAtMs, status, members, hashKv };
-}
-
-async function hashAt(
-  revision: number,
-  { source, onProgress, onHashFailed }: SaveSnapshotOptions,
-  bounds: Bounds,
-): Promise<HashKv | null> {
-  onProgress?.({ phase: 'hashing', doneBytes: 0, totalBytes: null });
-  try {
-    return await source.hashKv(revision, bounds);
-  } catch (problem) {
-    bounds.signal.throwIfAborted();
-    onHashFailed?.(problem);
-    return null;
-  }
+  return { id, takenAtMs, status, members };
 }
 
 interface UploadContext {
   readonly options: SaveSnapshotOptions;
   readonly bounds: Bounds;
+  readonly scanning: SnapshotScan;
   /** Cancels the snapshot with this reason. */
   readonly cancel: (reason: E2dError) => void;
 }
@@ -175,8 +156,11 @@ async function uploadAll(
   const uploadMarker: UploadMarker = { lineage, begunAt: utcSeconds(takenAtMs) };
   await upload.create(uploadMarkerKey(id), jsonBody(uploadMarker), bounds);
   const { packed, revisionAtMost } = await uploadData(upload, id, context);
+  const { proof, isOtherHistory } = await context.scanning.finish();
+  const past = { ...options.past, ...(isOtherHistory && { changes: { upTo: 0, differ: true } }) };
   const record = {
-    ...recordOf(facts, packed, options),
+    ...recordOf(facts, packed, { ...options, past }),
+    digests: sealProof(proof, id, options.key),
     ...(revisionAtMost > status.revision && { revisionAtMost }),
   };
   await upload.create(recordKey(id), jsonBody(record), bounds);
@@ -202,7 +186,7 @@ async function uploadData(
   const laterStatus = source.status(bounds).catch(() => null);
   const { place } = store.objects;
   const guarded = withStallGuard(chunks, { source, place, cancel, timers, ...bounds });
-  const content = withProgress(guarded, (doneBytes) =>
+  const content = withProgress(context.scanning.of(guarded), (doneBytes) =>
     onProgress?.({ phase: 'streaming', doneBytes, totalBytes }),
   );
   const packed = packSnapshot(content, { compression, key, contentBytes: totalBytes });
@@ -236,7 +220,7 @@ async function readBack(
 }
 
 function recordOf(
-  { id, takenAtMs, status, members, hashKv }: Facts,
+  { id, takenAtMs, status, members }: Facts,
   packed: PackSummary,
   { describe, past }: SaveSnapshotOptions,
 ): SnapshotRecord {
@@ -275,7 +259,8 @@ function recordOf(
     compression: packed.compression,
     encryptionKeyId: packed.encryptionKeyId,
     ...(startsEncryption && { encryptsAfter: previous.id }),
-    hashKv: hashKv === null ? null : { ...hashKv },
+    // Earlier releases require the field.
+    hashKv: null,
     retention: describe.retention,
     trigger: describe.trigger,
   };

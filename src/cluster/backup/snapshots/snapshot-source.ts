@@ -5,8 +5,6 @@ import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 export interface SnapshotSource {
   status(bounds: Bounds): Promise<SourceStatus>;
   members(bounds: Bounds): Promise<readonly Member[]>;
-  /** etcd's hash of all keys as they were at `revision`. */
-  hashKv(revision: number, bounds: Bounds): Promise<HashKv>;
   /** Streams the member's database. It contains everything that an earlier `status` reported. */
   stream(bounds: Bounds): Promise<SourceStream>;
   /** Checks whether reads from the member time out. Never rejects. */
@@ -34,10 +32,10 @@ export interface SourceStream {
 }
 
 export interface SaveProgress {
-  /** `hashing` the live keys, `streaming` the database, or `checking` the stored data. */
-  readonly phase: 'hashing' | 'streaming' | 'checking';
+  /** `streaming` the database, or `checking` the stored data. */
+  readonly phase: 'streaming' | 'checking';
   readonly doneBytes: number;
-  /** Null if unknown. etcd does not report the progress of hashing. */
+  /** Null if unknown. */
   readonly totalBytes: number | null;
 }
 

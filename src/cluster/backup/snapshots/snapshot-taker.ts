@@ -1,5 +1,5 @@
 import type { TakenSnapshot } from '../../../../machines/backup/snapshot-facts.ts';
-import { type E2dEntry, snapshotsByLineage } from '../../../../machines/backup/snapshot-order.ts';
+import { snapshotsByLineage } from '../../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import { newestIfCurrent, storedLineageState } from '../../../../machines/backup/stored-lineage.ts';
 import { votersKeyOf } from '../../../../machines/quorum.ts';
@@ -7,6 +7,9 @@ import type { Clock } from '../../../base/clock/clock.ts';
 import type { SnapshotConfig } from '../../../base/config/node-config.ts';
 import type { ContinuousBackup } from '../change-log/continuous-backup.ts';
 import { findLogToContinue } from '../change-log/find-log-to-continue.ts';
+import { compareWithStored } from '../digests/compare-history.ts';
+import type { DigestReader } from '../digests/digest-reader.ts';
+import type { KeyDigests } from '../digests/key-digests.ts';
 import { refuseDroppedEncryption } from '../encryption-guard.ts';
 import type { SnapshotRequest } from '../host.ts';
 import { PreSnapshotLister } from '../listing/pre-snapshot-lister.ts';
@@ -14,8 +17,6 @@ import type { StoreMemory } from '../listing/store-memory.ts';
 import type { OpenSnapshots } from '../open-snapshots.ts';
 import { type TakeRequest, takeAndUploadSnapshot } from './take-and-upload-snapshot.ts';
 
-/** How often a snapshot gets a hash of all live keys. Also the pause after etcd returned none. */
-const hashEveryMs = 3_600_000;
 /** Retention may keep this many snapshots beyond the configured count, for other reasons. */
 const extraSnapshots = 10;
 
@@ -25,6 +26,7 @@ interface TakerDeps extends Pick<TakeRequest, 'environment'> {
   readonly open: () => Promise<OpenSnapshots>;
   readonly memory: StoreMemory;
   readonly changes: ContinuousBackup;
+  readonly reader: DigestReader;
   readonly onTaken: (record: SnapshotRecord) => Promise<void>;
   readonly onProblem: (message: string) => void;
 }
@@ -42,8 +44,6 @@ export class SnapshotTaker {
    * be listed and cause the next snapshot to be skipped.
    */
   #cleanedUp: Promise<unknown> = Promise.resolve();
-  /** The monotonic time at which etcd last failed to return a hash. */
-  #hashFailedAtMs: number | null = null;
 
   constructor(deps: TakerDeps) {
     this.#deps = deps;
@@ -76,27 +76,30 @@ export class SnapshotTaker {
     const { gossipLabel } = request;
     const currentState = { ...status, raftIndex, members, encryptionKeyId, gossipLabel };
     const current = newestIfCurrent(lineageState, currentState);
-    if (current !== null && current.id !== request.replaces) {
+    const maySkip = current?.digests !== undefined && current.id !== request.replaces;
+    // A change log makes the same comparison, without delaying the backup.
+    if (maySkip && (request.startsLog || (await this.#hasStoredKeys(request, signal)))) {
       this.#deps.changes.noteSnapshot(current);
       return { kind: 'skipped', ...this.#summaryOf(current) };
     }
-    const { clock, config, changes, onProblem, onTaken, environment } = this.#deps;
+    const { clock, config, changes, reader, onProblem, onTaken, environment } = this.#deps;
     const continueOptions = { ...request, snapshots, listing, clock, signal };
     const continued =
       request.mayContinue && (await findLogToContinue(lineageState, currentState, continueOptions));
     if (continued)
       return { kind: 'continued', ...this.#summaryOf(continued.record), atMs: continued.atMs };
-    const withHashKv = this.#isHashDue(lineageSnapshots, request);
+    await request.beforeSaving?.(signal);
+    const run = reader.runOf(request.endpoint);
     const { abandonedId } = changes;
-    const taking = { ...request, seen: listing, abandonedId, clock, withHashKv, onProblem, signal };
-    const save = (extra: Pick<TakeRequest, 'onStarted'>) =>
+    const taking = { ...request, seen: listing, abandonedId, clock, run, onProblem, signal };
+    const onScanned = (keys: KeyDigests) => reader.keep(run, keys);
+    const save = (extra: Pick<TakeRequest, 'onStarted' | 'onScanned'>) =>
       takeAndUploadSnapshot(snapshots, { ...taking, ...extra, environment });
     const record = await (request.startsLog
-      ? changes.followDuring(request.endpoint, (onStarted) => save({ onStarted }))
+      ? changes.followDuring(request.endpoint, (onStarted) => save({ onStarted, onScanned }))
       : save({}));
     this.#lister.recordTaken(record.id);
     changes.noteSnapshot(record);
-    if (withHashKv && record.hashKv === null) this.#hashFailedAtMs = clock.nowMs();
     await onTaken(record);
     const limit = (config.retention.count ?? Number.POSITIVE_INFINITY) + extraSnapshots;
     const tooMany =
@@ -116,14 +119,12 @@ export class SnapshotTaker {
     };
   }
 
-  #isHashDue(lineageSnapshots: readonly E2dEntry[], { startsLog }: SnapshotRequest): boolean {
-    const failedAtMs = this.#hashFailedAtMs;
-    if (failedAtMs !== null && this.#deps.clock.nowMs() - failedAtMs < hashEveryMs) return false;
-    // Until there is a segment, only the hash lets another node continue the change log.
-    if (startsLog) return true;
-    const hashed = lineageSnapshots.find(({ record }) => record.hashKv !== null);
-    const nowMs = this.#deps.clock.wallTime().getTime();
-    // A snapshot can be dated in the future if a clock was wrong.
-    return hashed === undefined || Math.abs(nowMs - Date.parse(hashed.takenAt)) >= hashEveryMs;
+  /** S35: after a revert, etcd can be at the newest snapshot's position with other keys. */
+  async #hasStoredKeys({ lineage, endpoint }: SnapshotRequest, signal: AbortSignal) {
+    const { open, reader, clock } = this.#deps;
+    const comparison = { endpoint, reader, clock, signal };
+    // The snapshot makes up for a failure, or reports its cause.
+    const verdict = await compareWithStored(await open(), lineage, comparison).catch(() => null);
+    return verdict === 'same';
   }
 }

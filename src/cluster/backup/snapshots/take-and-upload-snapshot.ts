@@ -13,6 +13,9 @@ import { e2dVersion } from '../../../base/config/e2d-version.ts';
 import { E2dError, textOf } from '../../../base/errors/e2d-error.ts';
 import type { StartedSnapshot } from '../change-log/log-start.ts';
 import { lastRevisionIn, listLatestChangeLogs } from '../change-log/segments/list-change-logs.ts';
+import type { EtcdRun } from '../digests/etcd-run.ts';
+import type { KeyDigests } from '../digests/key-digests.ts';
+import { readHistoryEnd, type StoredEnd } from '../digests/stored-end.ts';
 import type { SnapshotRequest } from '../host.ts';
 import type { Listing } from '../listing/read-catalogue.ts';
 import type { OpenSnapshots } from '../open-snapshots.ts';
@@ -28,7 +31,8 @@ export interface TakeRequest
   > {
   readonly clock: Pick<Clock, 'wallTime'>;
   readonly environment?: SaveEnvironment | undefined;
-  readonly withHashKv: boolean;
+  /** The etcd process behind the endpoint, if it is known. */
+  readonly run?: EtcdRun | null;
   /** A listing of the backup store, made before etcd is queried. */
   readonly seen: Pick<Listing, 'entries' | 'unknown'>;
   /** The snapshot whose change log is known to differ from etcd's history, if there is one. */
@@ -37,6 +41,7 @@ export interface TakeRequest
   readonly onProblem: (message: string) => void;
   readonly onProgress?: OnProgress;
   readonly onStarted?: (snapshot: StartedSnapshot) => void;
+  readonly onScanned?: (keys: KeyDigests) => void;
 }
 
 /**
@@ -49,15 +54,14 @@ export async function takeAndUploadSnapshot(
 ): Promise<SnapshotRecord> {
   const { config, encryptionKey } = snapshots;
   const { endpoint, lineage, clock, signal, onProblem, seen, external } = request;
-  const past = {
-    ...storedLineageState(seen, lineage),
-    ...(await lastStoredChanges(snapshots, request)),
-  };
+  const { storedEnd, ...changes } = await lastStoredChanges(snapshots, request);
+  const past = { ...storedLineageState(seen, lineage), ...changes };
   const cluster = await checkedClusterRecord(request);
   // Read this before the data, so that a change of users that the snapshot misses is detected
   // later.
   const usersMark =
     config.backupDelayMs === null ? null : await endpoint.usersMark({ signal }).catch(() => null);
+  let passToLog: ((keys: KeyDigests | null) => void) | undefined;
   const record = await storeSnapshot(snapshots, {
     source: snapshotSourceOf(endpoint),
     listing: seen,
@@ -76,22 +80,34 @@ export async function takeAndUploadSnapshot(
         past.newest === null && cluster.parent !== undefined ? 'after-restore' : request.trigger,
     },
     past,
-    withHashKv: request.withHashKv,
+    storedEnd,
+    run: request.run?.id,
     onStarted: ({ id: snapshotId, revision, takenAtMs }) =>
       request.onStarted?.({
         start: { lineage, snapshotId, revision },
         key: encryptionKey,
         takenAtMs,
         usersMark: usersMark ?? undefined,
+        scanned: new Promise((resolve) => {
+          passToLog = (keys) => resolve(keys?.at(revision) ?? null);
+        }),
       }),
-    onHashFailed: (error) => onProblem(`${hashFailedMessage} ${textOf(error)}`),
+    onScanned: (keys) => {
+      request.onScanned?.(keys);
+      passToLog?.(keys);
+    },
+    onScanFailed: (error) => {
+      onProblem(`Cannot read the snapshot's keys, so it is stored unverified: ${textOf(error)}`);
+      passToLog?.(null);
+    },
     signal,
     onLeftBehind: (key) => onProblem(`Cannot remove ${key} after a failed upload.`),
     wallTime: () => clock.wallTime(),
     ...request.environment,
     ...(request.onProgress === undefined ? {} : { onProgress: request.onProgress }),
   });
-  if (wasRolledBack(past, record)) onProblem(rollbackMessage(past, record));
+  const isNewHistory = past.newest?.record.ordinal === record.ordinal - 1;
+  if (isNewHistory || wasRolledBack(past, record)) onProblem(rollbackMessage(past, record));
   return record;
 }
 
@@ -113,7 +129,7 @@ async function checkedClusterRecord({
  * means a rollback.
  */
 async function lastStoredChanges(
-  { config, catalogue }: OpenSnapshots,
+  { config, catalogue, keys }: OpenSnapshots,
   {
     seen: listing,
     lineage,
@@ -121,26 +137,28 @@ async function lastStoredChanges(
     abandonedId,
     signal,
   }: Pick<TakeRequest, 'seen' | 'lineage' | 'trigger' | 'abandonedId' | 'signal'>,
-): Promise<Pick<StoredLineageState, 'changes'>> {
-  // An operator's command does not know whether the nodes run continuous backup.
-  if (config.backupDelayMs === null && trigger !== 'request') return {};
+): Promise<Pick<StoredLineageState, 'changes'> & { readonly storedEnd: StoredEnd | null }> {
+  const { objects } = catalogue.store;
   const latest = latestHistory(snapshotsByLineage(listing.entries).get(lineage) ?? []);
   const records = latest.map(({ record }) => record);
-  const changeLogs = await listLatestChangeLogs(catalogue.store.objects, records, { signal });
+  // An operator's command does not know whether the nodes run continuous backup.
+  const mayHaveLogs = config.backupDelayMs !== null || trigger === 'request';
+  const changeLogs = await listLatestChangeLogs(objects, mayHaveLogs ? records : [], { signal });
+  // One unreadable object must not prevent all later snapshots.
+  const storedEnd = await readHistoryEnd(records, changeLogs, { objects, keys, signal }).catch(
+    () => null,
+  );
   const upTo = lastRevisionIn([...changeLogs.values()].flat());
   const differ = latest.some(({ id }) => id === abandonedId);
-  return upTo === 0 ? {} : { changes: { upTo, differ } };
+  return { storedEnd, changes: { upTo, differ } };
 }
-
-const hashFailedMessage =
-  'Cannot hash the keys, so the restore test of this snapshot will not compare them:';
 
 function rollbackMessage(
   { newest, changes }: StoredLineageState,
   { id, revision }: SnapshotRecord,
 ): string {
   const before = newest?.record;
-  const more = changes === undefined ? '' : ` and changes up to revision ${changes.upTo}`;
+  const more = changes?.upTo ? ` and changes up to revision ${changes.upTo}` : '';
   return (
     `The cluster was rolled back: it is at revision ${revision}, but the backup store has ` +
     `snapshot ${before?.id} at revision ${before?.revision}${more}. The discarded writes exist ` +

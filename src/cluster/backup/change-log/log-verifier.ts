@@ -1,0 +1,190 @@
+import type { ChainPoint, StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
+import type { Proof } from '../../../../machines/backup/digests.ts';
+import { untilAborted } from '../../../adapters/object-stores/retry.ts';
+import { pause } from '../../../base/clock/pause.ts';
+import { textOf } from '../../../base/errors/e2d-error.ts';
+import { type Comparison, compareWithEnd } from '../digests/compare-history.ts';
+import { continuesRun, type EtcdRun } from '../digests/etcd-run.ts';
+import { KeyChanges } from '../digests/key-digests.ts';
+import { sealProof } from '../digests/sealed-proof.ts';
+import type { StoredEnd } from '../digests/stored-end.ts';
+import { ChangeLogDivergedError, ChangeLogEndedError } from './change-log-end.ts';
+import type { LogStart } from './log-start.ts';
+import type { RecordQueue } from './record-queue.ts';
+import { coverageRecordKey } from './segments/change-log-layout.ts';
+import type { RunningHash } from './segments/running-hash.ts';
+
+const [firstRetryMs, longestRetryMs] = [2_000, 60_000];
+/** A second watch starts at the end of the uploaded segments, and needs the digests since. */
+const keptRevisions = 100_000;
+
+export interface VerifierDeps extends Omit<Comparison, 'signal'> {
+  readonly records: Pick<RecordQueue, 'add' | 'startFlush'>;
+  readonly onProblem: (message: string) => void;
+}
+
+export type ComparisonResult = Awaited<ReturnType<typeof compareWithEnd>>;
+
+/**
+ * S35: ties one change log to etcd's digests. Each connection is compared with the end of the log.
+ * Segments are written meanwhile, so they are marked, and get their digests afterwards.
+ */
+export class LogVerifier {
+  readonly #deps: VerifierDeps;
+  readonly #log: Pick<LogStart, 'start' | 'key' | 'scanned'>;
+  /** The events of revisions that may still be incomplete. */
+  readonly #arriving = new KeyChanges();
+  /** The complete revisions that have arrived during the read. */
+  readonly #backlog = new KeyChanges();
+  #end: StoredEnd;
+  #run: EtcdRun | null = null;
+  /** Null until this connection has been compared. */
+  #result: ComparisonResult | null = null;
+  /** The end of the first segment that this etcd process supplied without a comparison. */
+  #firstUnverified: ChainPoint | null = null;
+
+  constructor(deps: VerifierDeps, log: Pick<LogStart, 'start' | 'key' | 'scanned' | 'end'>) {
+    this.#deps = deps;
+    this.#log = log;
+    this.#end = log.end;
+  }
+
+  /** The end of the last complete segment. */
+  get end(): StoredEnd {
+    return this.#end;
+  }
+
+  /** Null until this connection has been compared. */
+  get verifiedRevision(): number | null {
+    return this.#result?.verdict === 'same' ? this.#end.verified.revision : null;
+  }
+
+  /** True if the log cannot be of another history than the etcd process that answers now. */
+  get isRevertRuledOut(): boolean {
+    return continuesRun(this.#deps.reader.runOf(this.#deps.endpoint), this.#end.run);
+  }
+
+  get hasDiverged(): boolean {
+    return this.#result?.verdict === 'different';
+  }
+
+  /** Forgets what is known about the previous connection. */
+  reset(): void {
+    this.#result = null;
+    this.#arriving.clear();
+    this.#backlog.clear();
+  }
+
+  noteBrokenConnection(): void {
+    this.#deps.reader.forget();
+  }
+
+  /** Compares a new connection with the end of the log. Retries until `signal` aborts. */
+  async compare(signal: AbortSignal): Promise<ComparisonResult> {
+    const { reader, endpoint, clock, onProblem } = this.#deps;
+    const run = reader.runOf(endpoint);
+    if (run === null || run.id !== this.#run?.id) this.#firstUnverified = null;
+    this.#run = run;
+    const end = await this.#withSnapshotDigest(this.#end, signal);
+    let upTo = end.point.revision;
+    for (let retryMs = firstRetryMs; ; retryMs = Math.min(2 * retryMs, longestRetryMs)) {
+      try {
+        return await compareWithEnd(end, { ...this.#deps, signal }, upTo);
+      } catch (error) {
+        // If etcd is gone, the watch fails during this pause, and reports that.
+        await pause(retryMs, clock, signal);
+        onProblem(`Cannot verify the backup against etcd yet, and will retry: ${textOf(error)}`);
+        // The next read has these revisions, so they need not fill the memory.
+        upTo = Math.max(upTo, this.#backlog.lastRevision);
+        this.#backlog.clear();
+      }
+    }
+  }
+
+  /** Acts on the result of `compare`. Throws `ChangeLogEndedError` if the log must end. */
+  conclude(result: ComparisonResult, signal: AbortSignal): void {
+    const { point, hash, verified, run } = this.#end;
+    if (result.verdict === 'unknown') {
+      throw new ChangeLogEndedError(
+        `etcd no longer has revision ${verified.revision}, so e2d cannot compare it with the backup`,
+      );
+    }
+    this.#result = result;
+    if (result.verdict === 'different') {
+      if (this.#firstUnverified !== null) this.#record('diverged', this.#firstUnverified);
+      throw new ChangeLogDivergedError("etcd's history differs from the one in the backup store");
+    }
+    result.keys.apply(this.#backlog);
+    this.#backlog.clear();
+    this.#firstUnverified = null;
+    const proof = this.#proofOf(verified.revision, point.revision);
+    this.#moveTo({ point, digest: hash }, proof);
+    if (verified.revision === point.revision && run === proof.run) return;
+    this.#record('verified', point, proof);
+    this.#deps.records.startFlush(signal);
+  }
+
+  add(revision: number, events: readonly StoredEvent[]): void {
+    for (const event of events) this.#arriving.add(revision, event);
+  }
+
+  /** Notes that the revisions which were added are complete. */
+  commit(): void {
+    if (this.#result === null) this.#backlog.append(this.#arriving);
+    else this.#result.keys.apply(this.#arriving);
+    this.#arriving.clear();
+  }
+
+  /** Runs `close` with the proof for the segment that ends at `hash`. */
+  async closeSegment<T>(hash: RunningHash, close: (proof: Proof) => Promise<T>): Promise<T> {
+    hash.seal();
+    this.commit();
+    const proof = this.#proofOf(this.#end.point.revision + 1, hash.revision);
+    const closed = await close(proof);
+    this.#moveTo(hash, proof);
+    if (this.#result === null && this.#firstUnverified === null) {
+      this.#firstUnverified = hash.point;
+      this.#record(proof.run === undefined ? 'unverified' : 'pending', hash.point);
+    }
+    this.#result?.keys.forgetBefore(hash.revision - keptRevisions);
+    return closed;
+  }
+
+  #proofOf(first: number, last: number): Proof {
+    const isVerified = this.#result?.verdict === 'same';
+    const run = isVerified || continuesRun(this.#run, this.#end.run) ? this.#run : null;
+    return {
+      ...(this.#result?.keys.range(first, last) ?? { first, digests: '' }),
+      ...(run && { run: run.id }),
+      ...(!isVerified && { since: this.#end.verified }),
+    };
+  }
+
+  #moveTo({ point, digest: hash }: Pick<RunningHash, 'point' | 'digest'>, { since, run }: Proof) {
+    const { revision } = point;
+    const digest = this.#result?.keys.at(revision) ?? null;
+    this.#end = since
+      ? { ...this.#end, point, hash, run }
+      : { point, hash, run, verified: { revision, hash, digest } };
+  }
+
+  /** A log can start while its snapshot is still being read, and that read supplies the digest. */
+  async #withSnapshotDigest(end: StoredEnd, signal: AbortSignal): Promise<StoredEnd> {
+    const { scanned, start } = this.#log;
+    if (scanned === undefined || end.verified.revision !== start.revision) return end;
+    const verified = { ...end.verified, digest: await untilAborted(scanned, signal) };
+    this.#end = { ...this.#end, verified };
+    return { ...end, verified };
+  }
+
+  #record(
+    kind: 'unverified' | 'pending' | 'verified' | 'diverged',
+    point: ChainPoint,
+    proof?: Proof,
+  ): void {
+    const { start, key } = this.#log;
+    const record = { ...point, kind, atMs: this.#deps.clock.wallTime().getTime() };
+    const body = proof && sealProof(proof, coverageRecordKey(start, record), key);
+    this.#deps.records.add(start, record, body);
+  }
+}

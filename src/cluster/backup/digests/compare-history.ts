@@ -1,0 +1,119 @@
+import { digestAt, lastRevisionOfRange } from '../../../../machines/backup/digests.ts';
+import { latestHistory, snapshotsByLineage } from '../../../../machines/backup/snapshot-order.ts';
+import { CompactedError } from '../../../adapters/etcd/client/etcd-error.ts';
+import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
+import type { Clock } from '../../../base/clock/clock.ts';
+import { deadline, linkedTo } from '../../../base/clock/deadline.ts';
+import type { LogSource } from '../change-log/log-source.ts';
+import { eventLine } from '../change-log/segments/event-lines.ts';
+import { listLatestChangeLogs } from '../change-log/segments/list-change-logs.ts';
+import { RunningHash } from '../change-log/segments/running-hash.ts';
+import type { StoreView } from '../open-snapshots.ts';
+import type { DigestReader } from './digest-reader.ts';
+import { continuesRun } from './etcd-run.ts';
+import type { KeyDigests } from './key-digests.ts';
+import { readHistoryEnd, type StoredEnd } from './stored-end.ts';
+
+const rereadTimeoutMs = 300_000;
+
+/**
+ * Whether etcd has the stored history.
+ * - `unknown`: etcd has compacted the revision to compare, or the backup's end is unreadable.
+ * - `undigested`: the backup has no digest, and its last changes show no difference.
+ */
+export type HistoryVerdict = 'same' | 'different' | 'unknown' | 'undigested';
+
+export interface Comparison extends Bounds {
+  readonly endpoint: LogSource;
+  readonly reader: DigestReader;
+  readonly clock: Clock;
+}
+
+/** Compares etcd with the end of a stored lineage. */
+export async function compareWithStored(
+  { catalogue, keys }: StoreView,
+  lineage: string,
+  comparison: Comparison,
+): Promise<HistoryVerdict> {
+  const { endpoint, reader, signal } = comparison;
+  const { objects } = catalogue.store;
+  const snapshots = snapshotsByLineage((await catalogue.list({ signal })).entries).get(lineage);
+  const records = latestHistory(snapshots ?? []).map(({ record }) => record);
+  const logs = await listLatestChangeLogs(objects, records, { signal });
+  const end = await readHistoryEnd(records, logs, { objects, keys, signal });
+  if (end === null) return 'unknown';
+  if (continuesRun(reader.runOf(endpoint), end.run)) return 'same';
+  // A lagging member would otherwise appear to have been rolled back.
+  await endpoint.linearizableRead({ signal });
+  return (await compareWithEnd(end, comparison)).verdict;
+}
+
+/** S35: the one proof that etcd continues a stored history. The digests reach at least `upTo`. */
+export async function compareWithEnd(
+  end: StoredEnd,
+  comparison: Comparison,
+  upTo = end.point.revision,
+): Promise<{ readonly verdict: HistoryVerdict; readonly keys: KeyDigests }> {
+  const { endpoint, reader, signal } = comparison;
+  const last = Math.max(upTo, end.ahead ? lastRevisionOfRange(end.ahead) : 0);
+  const keys = await reader.read(endpoint, { from: end.verified.revision, upTo: last, signal });
+  return { verdict: await judge(end, keys, comparison), keys };
+}
+
+/** Tells whether the digests alone show that etcd has another history. */
+export function contradicts(keys: KeyDigests, end: StoredEnd): boolean {
+  return digestsIn(end).some(
+    ({ revision, digest }) => digest !== null && digest !== (keys.at(revision) ?? digest),
+  );
+}
+
+function digestsIn({ verified, ahead }: StoredEnd) {
+  if (ahead === undefined) return [verified];
+  const revision = lastRevisionOfRange(ahead);
+  return [verified, { revision, digest: digestAt(ahead, revision) }];
+}
+
+async function judge(
+  end: StoredEnd,
+  keys: KeyDigests,
+  comparison: Comparison,
+): Promise<HistoryVerdict> {
+  const { endpoint, reader } = comparison;
+  if (keys.revision < end.point.revision || contradicts(keys, end)) return 'different';
+  if (continuesRun(reader.runOf(endpoint), end.run)) return 'same';
+  if (digestsIn(end).some(({ revision }) => keys.at(revision) === null)) return 'unknown';
+  try {
+    if (!(await hasUnverifiedChanges(end, comparison))) return 'different';
+  } catch (error) {
+    if (error instanceof CompactedError) return 'unknown';
+    throw error;
+  }
+  return end.verified.digest === null ? 'undigested' : 'same';
+}
+
+/** Checks that etcd has the changes that were stored after the last verified point. */
+async function hasUnverifiedChanges(
+  { verified, point }: StoredEnd,
+  { endpoint, clock, signal: stop }: Comparison,
+): Promise<boolean> {
+  if (verified.revision === point.revision) return true;
+  const hash = new RunningHash({ revision: verified.revision, digest: verified.hash });
+  const link = linkedTo(stop);
+  try {
+    const signal = deadline(rereadTimeoutMs, link.signal, clock);
+    const responses = await endpoint.watch({ from: verified.revision + 1, signal });
+    let received = 0;
+    for await (const { events, isPartial } of responses) {
+      for (const { revision, event } of events) {
+        if (revision <= point.revision) hash.add(revision, eventLine(event));
+        received = revision;
+      }
+      if (!isPartial && received >= point.revision) break;
+    }
+  } finally {
+    link.abort(undefined);
+    link.release();
+  }
+  hash.seal();
+  return hash.point.mark === point.mark;
+}

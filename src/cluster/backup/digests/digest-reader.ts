@@ -1,0 +1,127 @@
+import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
+import { untilAborted } from '../../../adapters/object-stores/retry.ts';
+import type { Clock } from '../../../base/clock/clock.ts';
+import { deadline, linkedTo } from '../../../base/clock/deadline.ts';
+import { pause } from '../../../base/clock/pause.ts';
+import type { LogSource } from '../change-log/log-source.ts';
+import type { EtcdRun } from './etcd-run.ts';
+import type { KeyDigests } from './key-digests.ts';
+import { databaseScanIn, type ScanDatabase } from './scan-database.ts';
+
+/** Enough for 8 GiB at 3 MB/s. A stream that stops is noticed much sooner. */
+const readTimeoutMs = 3_600_000;
+const longestPauseMs = 120_000;
+/** After this long without a read, the next ones start at once again. */
+const quietMs = 600_000;
+
+export interface DigestReaderDeps {
+  readonly clock: Clock;
+  readonly scan?: ScanDatabase | undefined;
+  /** Returns the etcd process behind an endpoint, or null if e2d would not notice its restart. */
+  readonly runOf?: ((endpoint: LogSource) => EtcdRun | null) | undefined;
+}
+
+/** The revisions whose digests are needed. */
+interface Wanted extends Bounds {
+  readonly from: number;
+  readonly upTo: number;
+}
+
+interface KeptDigests {
+  readonly runId: string;
+  readonly keys: KeyDigests;
+  /** Another read would not reach further back than this revision. */
+  readonly compactedTo: number;
+}
+
+/**
+ * S35, S36: reads the digests of all keys from etcd's snapshot stream, which blocks no write. It
+ * reads once at a time, and keeps the result for as long as the same etcd process runs.
+ */
+export class DigestReader {
+  readonly #deps: DigestReaderDeps;
+  readonly #closing = new AbortController();
+  #kept: KeptDigests | null = null;
+  #reading: Promise<unknown> | null = null;
+  #recentReads = 0;
+  #notBeforeMs = Number.NEGATIVE_INFINITY;
+
+  constructor(deps: DigestReaderDeps) {
+    this.#deps = deps;
+  }
+
+  runOf(endpoint: LogSource): EtcdRun | null {
+    return this.#deps.runOf?.(endpoint) ?? null;
+  }
+
+  /** The result lacks the revisions that etcd has compacted, or does not have yet. */
+  async read(endpoint: LogSource, wanted: Wanted): Promise<KeyDigests> {
+    const { clock } = this.#deps;
+    const { from, signal } = wanted;
+    for (;;) {
+      signal.throwIfAborted();
+      const known = this.#keptFor(endpoint, wanted);
+      if (known !== null) return known;
+      const pauseMs = this.#notBeforeMs - clock.nowMs();
+      if (this.#reading !== null) await untilAborted(this.#reading, signal);
+      else if (pauseMs >= 1) await pause(pauseMs, clock, signal);
+      else break;
+    }
+    // A planned stop replaces the watch, and its new one should not have to start the read again.
+    const isShared = this.runOf(endpoint) !== null;
+    const reading = this.#stream(endpoint, from, isShared ? this.#closing.signal : signal);
+    const onEnded = () => {
+      this.#reading = null;
+    };
+    this.#reading = reading.then(onEnded, onEnded);
+    return untilAborted(reading, signal);
+  }
+
+  /** Keeps digests that were read from this run, so that its watches need no read of their own. */
+  keep(run: EtcdRun | null, keys: KeyDigests, compactedTo = 0): void {
+    if (run !== null) this.#kept = { runId: run.id, keys, compactedTo };
+  }
+
+  /** Call this when a connection breaks, because etcd may have restarted unnoticed. */
+  forget(): void {
+    this.#kept = null;
+  }
+
+  close(): void {
+    this.#closing.abort();
+  }
+
+  #keptFor(endpoint: LogSource, { from, upTo }: Wanted): KeyDigests | null {
+    if (this.#kept === null || this.#kept.runId !== this.runOf(endpoint)?.id) return null;
+    const { keys, compactedTo } = this.#kept;
+    return keys.first <= Math.max(from, compactedTo) && keys.revision >= upTo ? keys : null;
+  }
+
+  async #stream(endpoint: LogSource, from: number, stop: AbortSignal): Promise<KeyDigests> {
+    const { clock, scan: scanDatabase = databaseScanIn() } = this.#deps;
+    const [run, startedMs, link] = [this.runOf(endpoint), clock.nowMs(), linkedTo(stop)];
+    // The old table would otherwise stay in memory alongside the new one.
+    if (run !== null) this.forget();
+    const signal = deadline(readTimeoutMs, link.signal, clock);
+    const scan = scanDatabase({ from, signal });
+    try {
+      for await (const chunk of (await endpoint.snapshot({ signal })).chunks) await scan.add(chunk);
+      const keys = await scan.finish();
+      this.keep(run, keys, keys.first > from ? keys.first : 0);
+      return keys;
+    } finally {
+      link.abort(undefined);
+      link.release();
+      this.#backOff(startedMs);
+      await scan.discard();
+    }
+  }
+
+  /** Repeated reconnections must not keep etcd streaming, so the pause grows with their cost. */
+  #backOff(startedMs: number): void {
+    const nowMs = this.#deps.clock.nowMs();
+    if (startedMs - this.#notBeforeMs > quietMs) this.#recentReads = 0;
+    this.#notBeforeMs = nowMs + Math.min(longestPauseMs, (nowMs - startedMs) * this.#recentReads);
+    this.#recentReads += 1;
+  }
+}

@@ -1,0 +1,73 @@
+import type { Proof } from '../../../../machines/backup/digests.ts';
+import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
+import { contradicts } from '../digests/compare-history.ts';
+import type { KeyDigests } from '../digests/key-digests.ts';
+import { type DatabaseScan, databaseScanIn, type ScanDatabase } from '../digests/scan-database.ts';
+import type { StoredEnd } from '../digests/stored-end.ts';
+
+/** Keeps a snapshot's record far below its size limit. */
+const maxRecordedDigests = 20_000;
+
+export interface ScanOptions {
+  readonly scan?: ScanDatabase;
+  /** The ID of the etcd process that sends the snapshot. */
+  readonly run?: string | undefined;
+  /** Where the lineage's backup ends. A snapshot that contradicts it starts a new history. */
+  readonly storedEnd?: StoredEnd | null;
+  readonly onScanned?: (keys: KeyDigests) => void;
+  readonly onScanFailed?: (problem: unknown) => void;
+}
+
+/**
+ * S35: takes the digests from a snapshot on its way to the backup store. If that fails, the
+ * snapshot is stored without them, because an unverified backup is better than none.
+ */
+export class SnapshotScan {
+  readonly #revision: number;
+  readonly #options: ScanOptions & Bounds;
+  readonly #scan: DatabaseScan;
+  #hasFailed = false;
+
+  constructor(revision: number, options: ScanOptions, { signal }: Bounds) {
+    const { scan = databaseScanIn(), storedEnd } = options;
+    this.#revision = revision;
+    this.#options = { ...options, signal };
+    this.#scan = scan({
+      from: Math.min(revision, storedEnd?.verified.revision ?? revision),
+      signal,
+    });
+  }
+
+  async *of(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const chunk of chunks) {
+      await this.#attempt(() => this.#scan.add(chunk));
+      yield chunk;
+    }
+  }
+
+  async finish(): Promise<{ readonly proof: Proof; readonly isOtherHistory: boolean }> {
+    const { run, storedEnd, onScanned } = this.#options;
+    const keys = await this.#attempt(() => this.#scan.finish());
+    const first = Math.max(this.#revision, (keys?.revision ?? 0) - maxRecordedDigests);
+    const range = keys?.range(first, keys.revision) ?? { first, digests: '' };
+    const isOtherHistory = keys && storedEnd ? contradicts(keys, storedEnd) : false;
+    if (keys !== null) onScanned?.(keys);
+    return { proof: { ...range, ...(run !== undefined && { run }) }, isOtherHistory };
+  }
+
+  discard(): Promise<void> {
+    return this.#scan.discard();
+  }
+
+  async #attempt<T>(step: () => Promise<T>): Promise<T | null> {
+    if (this.#hasFailed) return null;
+    try {
+      return await step();
+    } catch (problem) {
+      this.#options.signal.throwIfAborted();
+      this.#hasFailed = true;
+      this.#options.onScanFailed?.(problem);
+      return null;
+    }
+  }
+}
