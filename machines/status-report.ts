@@ -407,6 +407,13 @@ export interface BackupHealthReport {
   readonly limitMs: number;
   /** The newest revision that can be restored; null if none is known. */
   readonly restorableRevision: number | null;
+  /**
+   * S35: the backup is verified at least up to this revision. Null if it is unverified, as those of
+   * earlier releases are. Absent while this node cannot tell.
+   */
+  readonly verifiedRevision?: number | null;
+  /** The writer has yet to confirm that etcd continues the history in the backup store. */
+  readonly isUncompared?: true;
   /** The age of `behindMs` itself, on a node that only polls the backup store. */
   readonly checkedAgoMs: number;
   /** Present while this node cannot tell. `behindMs` is then null, or a worst case. */

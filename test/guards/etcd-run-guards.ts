@@ -5,6 +5,10 @@ const inRuns = (test: string) => ({
   file: 'test/unit/cluster/backup/digests/local-runs.test.ts',
   test,
 });
+const inHealth = (test: string) => ({
+  file: 'test/unit/cluster/backup/reports/backup-health.test.ts',
+  test,
+});
 
 /** Guards that decide when a node rules out a revert, and what its status calls verified. */
 export const etcdRunGuards: readonly Guard[] = [
@@ -37,5 +41,25 @@ export const etcdRunGuards: readonly Guard[] = [
     find: ' || peer.lineage !== own.lineage',
     without: '',
     caughtBy: inRuns('a peer is no witness with'),
+  },
+  {
+    id: 'S35-status-uncompared',
+    rule: 'S35',
+    guard: 'a backup that was not compared with etcd is not up to date',
+    prevents: 'After a revert, status calls the backup of another history up to date.',
+    file: 'src/cluster/backup/reports/backup-verdict.ts',
+    find: "if (health.isUncompared) return { state: 'behind', checkedAgoMs };",
+    without: '',
+    caughtBy: inHealth('the backup is not up to date until the writer has compared'),
+  },
+  {
+    id: 'S35-status-earlier-writer',
+    rule: 'S35',
+    guard: 'segments that an earlier release may have written do not count as verified',
+    prevents: 'During an upgrade, status calls changes verified that have no digest.',
+    file: 'src/cluster/backup/reports/verified-revision.ts',
+    find: 'continued > unknownWriterUpTo',
+    without: 'unknownWriterUpTo > 0',
+    caughtBy: inHealth('a follower claims only what names prove'),
   },
 ];

@@ -54,21 +54,32 @@ function describeHealth(health: BackupHealthReport, tests: RestoreTests): string
   if (isUnknown(verdict)) return describeUnknown(verdict, formatAge);
   const ago = checkedAgoMs < 1_000 ? null : `${formatAge(checkedAgoMs)} ago`;
   if (verdict.state === 'empty') return 'waiting for the first snapshot';
+  const verified = describeVerified(health);
   if (verdict.state === 'up-to-date') {
     // S24: the verdict is as old as this node's last check.
     return ago === null
-      ? `up to date (revision ${revision})`
-      : `was up to date ${ago}, when this node last checked (revision ${revision})`;
+      ? `up to date (revision ${revision}${verified})`
+      : `was up to date ${ago}, when this node last checked (revision ${revision}${verified})`;
   }
   const checked = ago === null ? '' : `, checked ${ago}`;
   const problem = (behindMs ?? 0) > limitMs ? null : restoreTestProblem(tests);
   if (problem !== null)
     return `UNHEALTHY, ${problem} (stored up to revision ${revision}${checked})`;
+  if (health.isUncompared && verdict.state === 'behind' && (behindMs ?? 0) < 1_000)
+    return `not compared with etcd yet (stored up to revision ${revision}${verified}${checked})`;
   const reach =
     revision === null ? 'nothing is restorable' : `restorable up to revision ${revision}`;
   const prefix = verdict.state === 'unhealthy' ? 'UNHEALTHY, ' : '';
   const limit = `allowed lag ${formatAge(limitMs)}`;
-  return `${prefix}${formatAge(behindMs ?? 0)} behind (${reach}, ${limit}${checked})`;
+  return `${prefix}${formatAge(behindMs ?? 0)} behind (${reach}${verified}, ${limit}${checked})`;
+}
+
+function describeVerified({ verifiedRevision, restorableRevision }: BackupHealthReport): string {
+  if (verifiedRevision === undefined) return '';
+  if (verifiedRevision === null) return ', unverified';
+  return verifiedRevision === restorableRevision
+    ? ', verified'
+    : `, verified at least up to ${verifiedRevision}`;
 }
 
 /**

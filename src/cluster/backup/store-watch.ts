@@ -22,6 +22,8 @@ import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import type { ChangeLogGap } from './change-log/change-log-end.ts';
 import { ChangeLogTracker, type ChangesEnd } from './change-log/change-log-tracker.ts';
 import type { ContinuityWatch } from './change-log/continuity-watch.ts';
+import type { ListedVerification } from './change-log/listed-proofs.ts';
+import { proofOfSnapshot } from './digests/stored-proofs.ts';
 import type { Listing } from './listing/read-catalogue.ts';
 import type { StoreView } from './open-snapshots.ts';
 import {
@@ -53,6 +55,8 @@ export interface RestorePoint {
   readonly revision: number;
   /** By the wall clock: no later revision was written before this time. */
   readonly coveredMs: number;
+  /** Absent if this node cannot tell, for example without the encryption key. */
+  readonly verification?: ListedVerification | undefined;
 }
 
 /** What the backup store could restore when it was last read. */
@@ -306,7 +310,8 @@ export class StoreWatch {
         ? null
         : await this.#logTracker.refresh(catalogue.store.objects, snapshots, { signal });
     this.#lastRead = { own: snapshots, changes, atMs: clock.nowMs() };
-    this.#points = { lineage, atMs: startedMs, ...restorePointsOf(snapshots, this.#logTracker) };
+    const points = restorePointsOf(snapshots, this.#logTracker, store);
+    this.#points = { lineage, atMs: startedMs, ...points };
     for (const gap of snapshots.flatMap(({ id }) => this.#logTracker.gapIn(id) ?? [])) {
       this.#store.onGap?.(gap);
     }
@@ -363,7 +368,8 @@ function lacksSnapshot({ names }: Listing, id: string | null): boolean {
 
 function restorePointsOf(
   snapshots: readonly E2dEntry[],
-  logs: Pick<ChangeLogTracker, 'reachOf'>,
+  logs: Pick<ChangeLogTracker, 'reachOf' | 'proofsOf'>,
+  store: StoreView,
 ): Pick<RestorePoints, 'points' | 'damaged'> {
   const damaged = new Map<string, number>();
   const points: RestorePoint[] = [];
@@ -375,9 +381,21 @@ function restorePointsOf(
     const extent = damaged.has(id) ? undefined : logs.reachOf(id);
     // Two snapshots are enough, unless the change log continues after an older one.
     if (damaged.get(id) === 0 || (points.length >= 2 && extent === undefined)) continue;
-    points.push({ snapshotId: id, ...(extent ?? snapshotOnly) });
+    const own = verifiedRevisionOf(record, store);
+    const verification = own === null ? undefined : logs.proofsOf(id).verification(own);
+    points.push({ snapshotId: id, ...(extent ?? snapshotOnly), verification });
   }
   return { points, damaged };
+}
+
+/** Returns 0 for a snapshot without a digest, and null if its digests cannot be opened. */
+function verifiedRevisionOf(record: SnapshotRecord, { keys }: StoreView): number | null {
+  try {
+    return proofOfSnapshot(record, keys)?.digests ? record.revision : 0;
+  } catch {
+    // A missing key and a damaged snapshot have their own warnings.
+    return null;
+  }
 }
 
 /** New changes count as progress, just like new snapshots. */

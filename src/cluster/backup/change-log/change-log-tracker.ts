@@ -2,11 +2,15 @@ import {
   parseSegmentName,
   type SegmentName,
 } from '../../../../machines/backup/change-log-segments.ts';
-import { parseCoverageRecordName } from '../../../../machines/backup/coverage-records.ts';
+import {
+  type CoverageRecord,
+  parseCoverageRecordName,
+} from '../../../../machines/backup/coverage-records.ts';
 import { parseSnapshotId } from '../../../../machines/backup/snapshot-id.ts';
 import { type E2dEntry, latestHistory } from '../../../../machines/backup/snapshot-order.ts';
 import type { Bounds, ObjectStore } from '../../../adapters/object-stores/object-store.ts';
 import type { ChangeLogGap } from './change-log-end.ts';
+import { ListedProofs } from './listed-proofs.ts';
 import { lineageDirectory } from './segments/change-log-layout.ts';
 import { listLatestChangeLogs } from './segments/list-change-logs.ts';
 
@@ -35,6 +39,7 @@ export class ChangeLogTracker {
   #ids: readonly string[] = [];
   #end: ChangesEnd | null = null;
   readonly #extents = new Map<string, LogExtent>();
+  readonly #proofs = new Map<string, ListedProofs>();
   /**
    * The gaps that two listings in a row have shown. A single listing that runs during uploads can
    * miss a segment and still show the next one.
@@ -60,7 +65,8 @@ export class ChangeLogTracker {
     if (this.#lastKey !== null) {
       const directory = lineageDirectory(lineage);
       const newer = this.#ids.slice(0, Math.max(0, this.#ids.indexOf(logIdOf(this.#lastKey))));
-      const [after = ''] = [this.#lastKey, ...newer.map((id) => `${directory}${id}/`)].sort();
+      const starts = [...newer.map((id) => `${id}/`), ...this.#awaitedIn(logIdOf(this.#lastKey))];
+      const [after = ''] = [this.#lastKey, ...starts.map((start) => directory + start)].sort();
       suspected = this.#applyListing(await objects.list(directory, { signal, after }));
       // A segment from a second node may close the gap, and sort before the names that were listed.
       if ([...suspected].every((gap) => this.#gaps.has(gap))) return this.#end;
@@ -69,6 +75,7 @@ export class ChangeLogTracker {
     const listAll = async () => {
       const logs = await listLatestChangeLogs(objects, records, { signal });
       this.#extents.clear();
+      this.#proofs.clear();
       return [...this.#applyListing([...logs.values()].flat())];
     };
     const wasSeenBefore = (gap: string) => suspected.has(gap) || this.#gaps.has(gap);
@@ -92,6 +99,25 @@ export class ChangeLogTracker {
     return this.#gaps.has(`${snapshotId} ${afterRevision}`) ? { snapshotId, afterRevision } : null;
   }
 
+  proofsOf(snapshotId: string): ListedProofs {
+    return (
+      this.#proofs.get(snapshotId) ?? new ListedProofs(parseSnapshotId(snapshotId)?.revision ?? 0)
+    );
+  }
+
+  /** A `verified` record can sort before segments that were listed while it was being stored. */
+  #awaitedIn(id: string): readonly string[] {
+    const from = this.proofsOf(id).awaitedFrom;
+    return from === null ? [] : [`${id}/${String(from).padStart(12, '0')}`];
+  }
+
+  #noteProof(id: string, segment: SegmentName | null, record: CoverageRecord | null): void {
+    const proofs = this.proofsOf(id);
+    this.#proofs.set(id, proofs);
+    if (segment !== null) proofs.noteSegment(segment);
+    if (record !== null) proofs.noteRecord(record);
+  }
+
   #isOlderLog(id: string): boolean {
     const lastId = logIdOf(this.#lastKey ?? '');
     if (id === lastId) return false;
@@ -110,6 +136,7 @@ export class ChangeLogTracker {
       const [id = '', file = ''] = key.split('/').slice(-2);
       const segment = parseSegmentName(file);
       const record = segment === null ? parseCoverageRecordName(file) : null;
+      this.#noteProof(id, segment, record);
       const idle = record?.kind === 'idle' ? record : null;
       const name =
         segment ?? (idle && { first: idle.revision + 1, last: idle.revision, seenMs: idle.atMs });

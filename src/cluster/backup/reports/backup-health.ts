@@ -23,6 +23,7 @@ import type { LogEvent } from '../../shared/log-events.ts';
 import type { RestorePoint, StoreWatch } from '../store-watch.ts';
 import { notComparedYet } from './backup-verdict.ts';
 import { backupLagWarning, snapshotState } from './snapshot-status.ts';
+import { allWritersStoreDigests, verificationOf } from './verified-revision.ts';
 
 /** A revision, and the monotonic time at which this node first saw it. */
 interface ObservedRevision {
@@ -56,6 +57,8 @@ export class BackupHealth {
   #observations: ObservedRevision[] = [];
   #followed: UploadedPoint | null = null;
   #writerSinceMs: number | null = null;
+  /** The revision since which every possible writer is known to store digests, or null. */
+  #digestsSince: number | null = null;
   #isLagLogged = false;
   #lastProbe: NodeContext['probe'] = null;
   /** When this node last saw the cluster's current revision. */
@@ -88,6 +91,7 @@ export class BackupHealth {
       };
     }
     this.#recordRevision(context);
+    this.#recordWriters(context);
     this.#recordCheck(context);
     const health = this.report(context);
     if (health.unknown === undefined) this.#knownAtMs = nowMs;
@@ -170,6 +174,21 @@ export class BackupHealth {
     return unknown({ cause: 'store', error }, nowMs - Math.max(failure.atMs, uploadedAtMs));
   }
 
+  #recordWriters(context: NodeContext): void {
+    const revision = this.#observations.at(-1)?.revision ?? null;
+    const isKnown = seesOwnRevision(context) && allWritersStoreDigests(context);
+    this.#digestsSince = isKnown ? (this.#digestsSince ?? revision) : null;
+  }
+
+  #verification(context: NodeContext, newest: Point) {
+    return verificationOf(context, {
+      newest,
+      listed: this.#lastRead()?.points ?? [],
+      isWriter: this.#writerSinceMs !== null,
+      unknownWriterUpTo: this.#digestsSince ?? Number.POSITIVE_INFINITY,
+    });
+  }
+
   #recordCheck(context: NodeContext): void {
     const isNewProbe = context.probe !== this.#lastProbe;
     this.#lastProbe = context.probe;
@@ -187,7 +206,12 @@ export class BackupHealth {
     const limitMs = lagLimitMs(context);
     const read = this.#lastRead();
     const point = this.#newestPoint(context);
-    const baseReport = { limitMs, restorableRevision: point?.revision ?? null, checkedAgoMs: 0 };
+    const baseReport = {
+      limitMs,
+      restorableRevision: point?.revision ?? null,
+      checkedAgoMs: 0,
+      ...(point && this.#verification(context, point)),
+    };
     if (this.#observations.length === 0) return { ...baseReport, behindMs: null };
     const index = this.#observations.findIndex(({ revision }) => revision > (point?.revision ?? 0));
     const seenMs = this.#observations[index]?.atMs;

@@ -12,6 +12,8 @@ export function backupVerdict(health: BackupHealthReport, tests: RestoreTests): 
   if (behindMs > limitMs) return { state: 'unhealthy', checkedAgoMs };
   if (restorableRevision === null) return { state: 'empty', checkedAgoMs };
   if (restoreTestProblem(tests) !== null) return { state: 'unhealthy', checkedAgoMs };
+  // S35: after a revert, the same revisions in the backup store are other writes.
+  if (health.isUncompared) return { state: 'behind', checkedAgoMs };
   const wasUpToDate = checkedAgoMs >= 1_000 && behindMs < 1_000;
   return { state: behindMs === 0 || wasUpToDate ? 'up-to-date' : 'behind', checkedAgoMs };
 }

@@ -20,8 +20,7 @@ const segment = (first: number, last: number) =>
 const idle = (revision: number, atMs: number) =>
   coverageRecordKey(start, { kind: 'idle', revision, mark, atMs });
 
-function createPoller() {
-  const watch = new ChangeLogTracker();
+function createPoller(watch = new ChangeLogTracker()) {
   const keys: string[] = [];
   let listed = 0;
   const list: ObjectStore['list'] = async (_, { after = '' }) => {
@@ -55,3 +54,21 @@ test('a segment that sorts before the listed names is not taken for a gap', asyn
   await poll(segment(101, 105), segment(106, 110), idle(110, 2_000));
   expect(await poll(segment(106, 125), segment(126, 130))).toMatchObject({ revision: 130 });
 });
+
+test.each(['unverified', 'pending'] as const)(
+  'S35: segments count as verified only after a late record ends the %s stretch',
+  async (kind) => {
+    const tracker = new ChangeLogTracker();
+    const poll = createPoller(tracker);
+    const listed = (ofSnapshot = 100) => tracker.proofsOf(id).verification(ofSnapshot);
+    const record = { mark, atMs: 2_000 };
+    await poll(segment(101, 110));
+    expect([listed().continued, listed(0).continued]).toEqual([110, 0]);
+    await poll(coverageRecordKey(start, { ...record, kind, revision: 120 }), segment(111, 120));
+    await poll(segment(121, 130), segment(131, 140));
+    expect(listed()).toEqual({ recorded: 100, continued: 110, isUncompared: true });
+    await poll(coverageRecordKey(start, { ...record, kind: 'verified', revision: 130 }));
+    expect(listed()).toEqual({ recorded: 130, continued: 140, isUncompared: false });
+    expect(await poll()).toMatchObject({ revision: 140, listed: 0 });
+  },
+);

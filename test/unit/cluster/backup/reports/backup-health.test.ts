@@ -60,9 +60,13 @@ function node({ leaderId = 'ma', snapshots = continuous as SnapshotSettings } = 
     failsToRead: (message: string) => {
       failure = { atMs: nowMs, message };
     },
-    follows: (overrides: object) => {
+    follows: (overrides: object, isCompared = true) => {
       const changes = { snapshotId: 's1', revision: 900, waits: false, ...overrides };
-      run.send({ type: 'changes.followed', atMs: nowMs, changes });
+      run.send({
+        type: 'changes.followed',
+        atMs: nowMs,
+        changes: { ...(isCompared && { verifiedRevision: changes.revision }), ...changes },
+      });
       step();
     },
     reads: (
@@ -102,7 +106,7 @@ test('a hanging upload and its recovery appear in the status and the log', () =>
   expect(at(130, 905)).toBe(120);
   expect(snapshotWarnings(shown())).toEqual([expect.stringContaining('the backup is 2m behind')]);
   expect(describeBackup({ snapshots: shown() })).toBe(
-    'UNHEALTHY, 2m behind (restorable up to revision 900, allowed lag 40s)',
+    'UNHEALTHY, 2m behind (restorable up to revision 900, verified, allowed lag 40s)',
   );
   const messageOf = (restorableRevision: number | null, checkedAgoMs: number) => {
     const [report, health] = [shown(), { behindMs: 300, limitMs: 40_000 }];
@@ -114,7 +118,7 @@ test('a hanging upload and its recovery appear in the status and the log', () =>
   expect(messageOf(null, 0)).toBe('waiting for the first snapshot');
   run.done('storeChanges', { snapshotId: 's1', revision: 905, atMs: 130_000 });
   expect(at(131, 905)).toBe(0);
-  expect(describeBackup({ snapshots: shown() })).toBe('up to date (revision 905)');
+  expect(describeBackup({ snapshots: shown() })).toBe('up to date (revision 905, verified)');
   expect(log).toEqual(['backup.behind', 'backup.caughtUp']);
 });
 
@@ -124,7 +128,9 @@ test('a failed or overdue restore test makes a complete backup unhealthy', () =>
   at(10, 900);
   const lineOf = (tests: object) =>
     describeBackup({ snapshots: { ...shown(), ...tests } as SnapshotReport });
-  expect(lineOf({ proof: { outcome: 'inconclusive' } })).toBe('up to date (revision 900)');
+  expect(lineOf({ proof: { outcome: 'inconclusive' } })).toBe(
+    'up to date (revision 900, verified)',
+  );
   expect(lineOf({ proof: { outcome: 'failed' } })).toBe(
     'UNHEALTHY, the last restore test failed (stored up to revision 900)',
   );
@@ -279,4 +285,46 @@ test('S34: a missing key is unhealthy at once, unless another node can take over
   run.elapse('replacementPause').fails('takeSnapshot', 'E2D_SNAPSHOT_KEY');
   expect(gossip({})).not.toContain('UNHEALTHY');
   expect(gossip({ snapshotsFail: true })).toContain('UNHEALTHY, stopped because the encryption');
+});
+
+test('S35: the backup is not up to date until the writer has compared etcd with it', () => {
+  const { at, follows, shown } = node();
+  at(10, 900);
+  follows({}, false);
+  expect(describeBackup({ snapshots: shown() })).toBe(
+    'not compared with etcd yet (stored up to revision 900)',
+  );
+  follows({});
+  expect(describeBackup({ snapshots: shown() })).toBe('up to date (revision 900, verified)');
+});
+
+test.each([
+  ['0.5.0', 800, 910, false, 'up to date (revision 910, verified)'],
+  ['0.4.0', 800, 910, false, 'up to date (revision 910, verified at least up to 800)'],
+  ['0.5.0', 0, 0, false, 'up to date (revision 910, unverified)'],
+  [
+    '0.5.0',
+    800,
+    905,
+    true,
+    'not compared with etcd yet (stored up to revision 910, verified at least up to 905)',
+  ],
+])('S35: a follower claims only what names prove (peers of %s, %i to %i)', (...row) => {
+  const [e2dVersion, recorded, continued, isUncompared, line] = row;
+  const { run, at, reads, shown } = node({ leaderId: 'mb' });
+  const peers = ['b', 'c'].map((name) => peer(name, { e2dVersion }));
+  run.send({ type: 'gossip.changed', atMs: 0, peers });
+  const names = ['a', 'b', 'c'];
+  run.send(
+    observed(0, {
+      clusterId: 'c1',
+      members: names.map((name) => member(name)),
+      statuses: statuses(...names),
+    }),
+  );
+  at(1, 900);
+  at(2, 910);
+  const verification = { recorded, continued, isUncompared };
+  reads(910, { points: [{ snapshotId: 's1', revision: 910, coveredMs: 2_000, verification }] });
+  expect(describeBackup({ snapshots: shown() })).toBe(line);
 });
