@@ -8,6 +8,7 @@ import { dataKey } from '../../../cluster/backup/listing/layout.ts';
 import { Catalogue } from '../../../cluster/backup/listing/read-catalogue.ts';
 import { StoreManager } from '../../../cluster/backup/manager.ts';
 import { reportedRestoreTest } from '../../../cluster/backup/reports/restore-test-status.ts';
+import type { SaveEnvironment } from '../../../cluster/backup/snapshots/save-snapshot.ts';
 import { revisionOf } from '../../../cluster/backup/store-watch.ts';
 import { storeRestoreTestResult } from '../../../cluster/restore/restore-test-entry.ts';
 import { imageVersions } from '../images/etcd-image.ts';
@@ -73,7 +74,7 @@ export function simulatedBackupHost(e2dProcess: StoreProcess, store: SimulatedSt
   };
 }
 
-export function saveEnvironmentOf(e2dProcess: StoreProcess) {
+export function saveEnvironmentOf(e2dProcess: StoreProcess): SaveEnvironment {
   const { machine, time } = e2dProcess;
   return {
     timers: time,

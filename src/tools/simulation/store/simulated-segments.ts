@@ -79,10 +79,4 @@ export class SimulatedSegments implements SegmentFiles {
   async unpackedBytes(segments: readonly Segment[]): Promise<number> {
     return segments.reduce((sum, { storedBytes }) => sum + storedBytes, 0);
   }
-
-  async pointBefore({ key, first }: Segment, bounds: Bounds) {
-    const body = await this.#access.read(key, bounds);
-    if (body.kind !== 'segment') throw new Error(`${key} is not a segment`);
-    return { revision: first - 1, digest: body.before };
-  }
 }

@@ -3,12 +3,17 @@ import type { StoreManager } from '../../../cluster/backup/manager.ts';
 import { readBackupEnd } from '../../../cluster/shutdown/backup-end.ts';
 import type { ShutdownHost } from '../../../cluster/shutdown/host.ts';
 import { saveStoppedDatabase } from '../../../cluster/shutdown/save-stopped-database.ts';
-import { lastIndex } from '../etcd/disk.ts';
+import { type DataDir, lastIndex } from '../etcd/disk.ts';
 import { replayLog } from '../etcd/durability.ts';
 import { streamOf } from '../etcd/keyspace-stream.ts';
 import type { E2dProcess } from '../machine.ts';
 import { saveEnvironmentOf } from './simulated-backup-host.ts';
 import { simulatedEtcdVersion } from './stored-snapshot.ts';
+
+function streamOfData(data: DataDir) {
+  const machine = replayLog(data, 'committed');
+  return streamOf({ clusterId: data.clusterId, machine, data, applied: data.commit });
+}
 
 /** The disk and the backup store of a simulated machine, as a clean shutdown uses them (S29). */
 export function simulatedShutdownHost(e2dProcess: E2dProcess, manager: StoreManager): ShutdownHost {
@@ -42,6 +47,7 @@ export function simulatedShutdownHost(e2dProcess: E2dProcess, manager: StoreMana
       };
     },
     history: {
+      snapshot: async () => streamOfData(await readData()),
       async *eventsFrom(revision) {
         const events = replayLog(await readData(), 'committed').history.since(revision);
         if (events instanceof Error) throw events;
@@ -54,16 +60,15 @@ export function simulatedShutdownHost(e2dProcess: E2dProcess, manager: StoreMana
     },
     async saveStoppedData(base, signal) {
       const data = await readData();
-      const { clusterId, commit } = data;
+      const { commit } = data;
       const machine = replayLog(data, 'committed');
-      const stream = streamOf({ clusterId, machine, data, applied: commit });
       const database = {
         index: commit,
         term: data.log[commit - 1]?.term ?? 0,
         revision: machine.revision,
         members: machine.config.members,
         etcdVersion: e2dProcess.machine.etcdVersion ?? simulatedEtcdVersion,
-        stream: async () => stream,
+        stream: async () => streamOfData(data),
       };
       await saveStoppedDatabase(database, base, {
         snapshots: await manager.open(),

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { historyWorld } from './history-world.ts';
 
-test.fails.each([1, 3] as const)(
+test.each([1, 3] as const)(
   'a revert of %i nodes is noticed, although the last change repeats',
   async (size) => {
     const { run, put, untilServing, strike, copyMachines, loseDisks, said } = await historyWorld({
