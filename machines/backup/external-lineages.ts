@@ -56,13 +56,15 @@ export function externalLineages(entries: readonly SnapshotEntry[]): readonly Ex
 export function originOf(
   entries: readonly SnapshotEntry[],
   lineage: string,
-  source: Pick<ExternalOrigin, 'clusterId' | 'endpoints'>,
+  { series: wanted, ...source }: Pick<ExternalOrigin, 'clusterId' | 'endpoints' | 'series'>,
 ): ExternalOrigin {
   const lineages = externalLineages(entries);
   const own = lineages.find(({ name }) => name === lineage);
   const ofCluster = lineages.find(({ clusterId }) => clusterId === source.clusterId);
+  const series = own ? own.newest.record.external?.series : wanted;
   return {
     ...source,
+    ...(series && { series }),
     sequence: own?.sequence ?? (lineages[0]?.sequence ?? 0) + 1,
     ...(own && { sinceMs: own.sinceMs }),
     ...(ofCluster && { clusterSinceMs: ofCluster.clusterSinceMs }),

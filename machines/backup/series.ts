@@ -11,7 +11,7 @@ import {
 } from './external-lineages.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
 import { type E2dEntry, snapshotsByLineage, takenAtMs } from './snapshot-order.ts';
-import type { Series } from './snapshot-record.ts';
+import type { ExternalOrigin, Series } from './snapshot-record.ts';
 
 /** A lineage that has joined no series starts its own. */
 export function seriesOf(entry: E2dEntry): Series {
@@ -54,4 +54,25 @@ export function snapshotsWithTests(
     // A snapshot's time is rounded down to the second.
     .filter(({ proof }) => proof !== null && Date.parse(proof.provenAt) < own.sinceMs + 1_000);
   return [...own.snapshots, ...tested];
+}
+
+/**
+ * S6: returns the lineage whose end the next snapshot is compared with. For the first snapshot of a
+ * lineage that wants to join a series, that is the series' last one.
+ */
+export function lineageBefore(
+  entries: readonly SnapshotEntry[],
+  lineage: string,
+  series: Series | undefined,
+): string {
+  if (series === undefined || snapshotsByLineage(entries).has(lineage)) return lineage;
+  const last = externalLineages(entries).find(
+    ({ newest }) => seriesOf(newest).name === series.name,
+  );
+  return last?.name ?? lineage;
+}
+
+/** S6: another history starts its own series, so that it cannot expire the earlier backups. */
+export function withoutSeries({ series: _, ...origin }: ExternalOrigin): ExternalOrigin {
+  return origin;
 }

@@ -21,6 +21,7 @@ export function backupOnlyActors(
       storeChanges: (_, signal) => backup.storeChanges(signal, { areLast: false }),
       recordAlive: async ({ records }, signal) => {
         if (source.current === null) throw new Error('e2d has not connected to etcd yet');
+        await source.current.check?.confirmed(signal);
         await source.current.endpoint.linearizableRead({ signal });
         await backup.recordAlive(records, signal);
         return null;

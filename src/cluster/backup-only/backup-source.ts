@@ -23,19 +23,21 @@ import {
   isStoreOutage,
   storeError,
 } from '../../adapters/object-stores/store-error.ts';
-import type { Clock, Timers } from '../../base/clock/clock.ts';
+import type { Clock } from '../../base/clock/clock.ts';
 import { anySignal, deadline, hasExpired } from '../../base/clock/deadline.ts';
 import { pause } from '../../base/clock/pause.ts';
 import { explainDiskError } from '../../base/errors/disk-errors.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import type { Log } from '../../base/log/create-log.ts';
+import type { EtcdRun } from '../backup/digests/etcd-run.ts';
 import type { SnapshotRequest } from '../backup/host.ts';
 import type { Listing } from '../backup/listing/read-catalogue.ts';
 import type { StoreManager } from '../backup/manager.ts';
+import { toErrorInfo } from '../shared/to-error-data.ts';
 import { removeAbandonedUploads } from './abandoned-uploads.ts';
-import { Checkpoints } from './checkpoints.ts';
 import { lineageToContinue, seriesToJoin } from './choose-lineage.ts';
 import { handOver } from './handover.ts';
+import { HistoryCheck } from './history-check.ts';
 import { usableMemberUrls } from './member-urls.ts';
 import { OtherClusters } from './other-clusters.ts';
 import { type ResumePoint, ResumePointWriter } from './resume-point.ts';
@@ -53,7 +55,10 @@ const uploadTimeoutMs = 30_000;
 const cleanUpTimeoutMs = 10_000;
 const pruneEveryMs = 60_000;
 const finishTimeoutMs = 45_000;
-const finalHashTimeoutMs = 10_000;
+const finalCheckTimeoutMs = 3_000;
+const stoppedUnverified =
+  'Stopping before etcd was compared with the backup. The last writes stay unverified until e2d ' +
+  'backup starts again.';
 
 export interface SourceDeps extends SourceAccess {
   readonly clock: Clock;
@@ -61,16 +66,18 @@ export interface SourceDeps extends SourceAccess {
   readonly log: Pick<Log, 'info' | 'warn'>;
   /** Without it, a crash always ends the lineage. */
   readonly resumePoint?: ResumePoint;
-  /** The simulation replaces the timers of deadlines, and the random names of lineages. */
-  readonly timers?: Timers;
+  /** The simulation replaces the random names of lineages and runs. */
   readonly newLineage?: () => string;
 }
 
-/** A connection, and the lineage whose history it has been shown to have. */
+/** A connection, and the lineage that it is backed up in. */
 interface Current extends OpenSource {
   readonly lineage: string;
   readonly series: Series | undefined;
-  readonly checkpoints: Checkpoints;
+  /** A connection reaches only one etcd process. */
+  readonly run: EtcdRun;
+  /** Null if the lineage began with this connection. */
+  readonly check: HistoryCheck | null;
 }
 
 /** The cluster that `e2d backup` backs up, and the lineage that it currently writes. */
@@ -103,7 +110,7 @@ export class BackupSource {
   }
 
   /** Null before the first connection. */
-  get current(): Pick<Current, 'endpoint' | 'lineage' | 'status'> | null {
+  get current(): Pick<Current, 'endpoint' | 'lineage' | 'status' | 'run' | 'check'> | null {
     return this.#current;
   }
 
@@ -124,12 +131,9 @@ export class BackupSource {
         if (isStoreOutage(error)) throw error;
         return unproved(textOf(error));
       });
-      // A comparison that was cut off shows nothing, so the next connection repeats it (S1).
-      if (isDoubt(continued)) endpoint.lost.throwIfAborted();
-      const store = await this.#deps.backup.open();
-      const { timers } = this.#deps;
-      const series = await seriesToJoin(continued, { endpoint, status, store, signal, timers });
+      const series = await this.#findSeries(source, continued, signal);
       signal.throwIfAborted();
+      endpoint.lost.throwIfAborted();
       const { lineage } = this.#begin(source, continued, series);
       await this.#updateResumePoint();
       const { memberId, clusterId } = status;
@@ -167,12 +171,12 @@ export class BackupSource {
     this.#prunedAtMs = clock.nowMs();
   }
 
-  /** Checks the source until the connection is lost, and then resolves to the cause. */
+  /** Checks the source until its connection or its lineage ends, and resolves to the cause. */
   async watch(onReading: (reading: SourceReading) => void, stop: AbortSignal): Promise<ErrorInfo> {
     const { clock, log } = this.#deps;
     let answeredMs = clock.nowMs();
-    const { endpoint, checkpoints } = this.#require();
-    const signal = anySignal([stop, endpoint.lost]);
+    const { endpoint, check } = this.#require();
+    const signal = anySignal([stop, endpoint.lost, check?.refuted]);
     for (;;) {
       const current = this.#require();
       void this.#others.refresh(endpoint, current.status.clusterId).then((warnings) => {
@@ -186,9 +190,8 @@ export class BackupSource {
         void this.#updateResumePoint();
         answeredMs = reading.atMs;
         onReading(reading);
-        void checkpoints.refresh(endpoint, status.revision, endpoint.lost);
       } catch (error) {
-        if (signal.aborted) return plainErrorOf(signal.reason);
+        if (signal.aborted) return toErrorInfo(signal.reason);
         if (clock.nowMs() - answeredMs > maxFailingMs) return plainErrorOf(error);
       }
     }
@@ -210,6 +213,8 @@ export class BackupSource {
         remedy: 'Run "e2d status" to see why.',
       });
     }
+    // Otherwise a stored snapshot of another history could be reported as current.
+    await this.#current.check?.confirmed(signal);
     const requiredSize = votersOf(this.#current.reading.observation?.members ?? []).length;
     return this.#take({ trigger: 'request', requiredSize }, signal);
   }
@@ -224,23 +229,20 @@ export class BackupSource {
     const taken = await taking;
     this.#storedLineage = current.lineage;
     await this.#updateResumePoint();
-    // The snapshot may hold a few revisions after its own, which only a later hash covers.
-    const status = await current.endpoint.status({ signal }).catch(() => taken);
-    current.checkpoints.require(status.revision);
     return taken;
   }
 
   /** S30: stores every write so far, and then hands the lineage over to the next process. */
   async finish(stop: AbortSignal): Promise<void> {
     const { backup, log } = this.#deps;
-    const current = this.#current;
-    if (current === null) return;
+    if (this.#current === null) return;
     const signal = deadline(finishTimeoutMs, stop, this.#deps.timers);
     try {
-      const status = await this.#storeLastWrites(current, signal);
+      await this.#storeLastWrites(signal);
+      const current = this.#require();
       current.endpoint.close();
       await this.#uploadReceived(signal);
-      const evidence = evidenceOf({ ...current, status });
+      const evidence = evidenceOf(current);
       await this.#resumePoint.remove().catch((error: unknown) => {
         throw explainDiskError(error);
       });
@@ -261,28 +263,40 @@ export class BackupSource {
     this.#current?.endpoint.close();
   }
 
-  /** Returns the last status of the source. */
-  async #storeLastWrites(current: Current, signal: AbortSignal) {
-    const { backup, log, clock } = this.#deps;
-    const { endpoint, checkpoints } = current;
+  async #storeLastWrites(signal: AbortSignal): Promise<void> {
+    const { log, clock } = this.#deps;
+    const { endpoint } = this.#require();
     try {
       await checkSource(endpoint, clock, signal);
-      const request = { ...this.#requestFor(current), trigger: 'interval' } as const;
-      const requiredSize = votersOf(current.reading.observation?.members ?? []).length;
-      const revision = await backup.flush({ ...request, requiredSize }, signal);
+      const revision = await this.#flush(signal);
       log.info(`The backup is complete up to revision ${revision}.`);
       const { status } = await checkSource(endpoint, clock, signal);
-      const limit = deadline(finalHashTimeoutMs, signal, this.#deps.timers);
-      await checkpoints.take(endpoint, status.revision, limit);
-      return status;
+      this.#current = { ...this.#require(), status };
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       log.warn({ rule: 'S30' }, `Cannot read the last writes from etcd: ${error.message}`);
-      return current.status;
     }
   }
 
-  /** Ends all work of a closed connection, and uploads the changes that it has received. */
+  /** S30: the writes are stored first. If they are of another history, they get a new lineage. */
+  async #flush(signal: AbortSignal): Promise<number> {
+    const { backup, log, timers } = this.#deps;
+    const current = this.#require();
+    const { check, reading } = current;
+    const requiredSize = votersOf(reading.observation?.members ?? []).length;
+    const request = { ...this.#requestFor(current), requiredSize };
+    const flushing = backup.flush({ ...request, trigger: 'interval' }, signal);
+    await Promise.allSettled([flushing]);
+    await check?.confirmed(deadline(finalCheckTimeoutMs, signal, timers)).catch(() => {
+      if (check.doubt === null) log.warn({ rule: 'S35' }, stoppedUnverified);
+    });
+    if (!check?.doubt) return flushing;
+    await this.#uploadReceived(signal);
+    this.#begin(current, check.doubt, await this.#findSeries(current, check.doubt, signal));
+    return this.#flush(signal);
+  }
+
+  /** Ends all work of a connection, and uploads the changes that it has received. */
   async #uploadReceived(signal: AbortSignal): Promise<void> {
     if (this.#current === null) return;
     await this.#taking;
@@ -329,27 +343,39 @@ export class BackupSource {
       await this.#resumePoint.update(evidenceOf(current));
   }
 
-  async #findLineage({ endpoint, status }: OpenSource, signal: AbortSignal) {
+  async #findLineage({ status }: OpenSource, signal: AbortSignal) {
     await this.#uploadReceived(signal);
+    if (this.#current?.check?.doubt) return this.#current.check.doubt;
     const store = await this.#deps.backup.open();
     const own = this.#current && evidenceOf(this.#current);
-    const { timers, resumePoint } = this.#deps;
-    const crashed = own === null ? await resumePoint?.read() : null;
-    return lineageToContinue(own, { endpoint, status, store, signal, timers }, crashed);
+    const crashed = own === null ? await this.#deps.resumePoint?.read() : null;
+    return lineageToContinue(own, { status, store, signal }, crashed);
+  }
+
+  async #findSeries({ status }: OpenSource, result: LineageEvidence | Doubt, signal: AbortSignal) {
+    return seriesToJoin(result, { status, store: await this.#deps.backup.open(), signal });
   }
 
   /** `continued` is the reason for a new lineage, if there is none to continue. */
   #begin(source: OpenSource, continued: LineageEvidence | Doubt, series?: Series): Current {
-    const { clock, log, newLineage = () => randomBytes(8).toString('hex') } = this.#deps;
+    const {
+      backup,
+      clock,
+      log,
+      newLineage: newName = () => randomBytes(8).toString('hex'),
+    } = this.#deps;
     const isNew = isDoubt(continued);
-    const lineage = isNew ? newLineage() : continued.lineage;
-    const checkpoints = new Checkpoints(clock, isNew ? null : continued.checkpoint);
+    const lineage = isNew ? newName() : continued.lineage;
+    const { endpoint } = source;
     const start = `Backing up cluster ${source.status.clusterId} from ${source.endpoint.url}`;
-    const message = isNew
-      ? `${start} in the new lineage ${lineage}, because ${continued.text.replace(/\.$/, '')}.`
-      : `${start}. Its history continues lineage ${lineage}.`;
-    const news = isNew ? 'lineage.started' : 'lineage.continued';
-    log[isNew && this.#current !== null ? 'warn' : 'info']({ rule: 'S26', news }, message);
+    if (isNew) {
+      log[this.#current === null ? 'info' : 'warn'](
+        { rule: 'S26', news: 'lineage.started' },
+        `${start} in the new lineage ${lineage}, because ${continued.text.replace(/\.$/, '')}.`,
+      );
+    } else {
+      log.info({ rule: 'S35' }, `${start}, and comparing it with lineage ${lineage}.`);
+    }
     if (!this.#deps.urls.includes(source.endpoint.url)) {
       log.warn(
         `No member in --etcd-endpoints is usable, so e2d uses the member at ${source.endpoint.url}. ` +
@@ -357,15 +383,20 @@ export class BackupSource {
       );
     }
     if (!isNew) this.#storedLineage = lineage;
-    this.#current = { ...source, lineage, series, checkpoints };
+    const run = { id: newName(), witnessed: new Set<string>() };
+    const compare = (signal: AbortSignal) => backup.compare({ lineage, endpoint }, signal);
+    const { lost } = endpoint;
+    const check = isNew ? null : new HistoryCheck({ lineage, compare, lost, clock, log });
+    this.#current = { ...source, lineage, series, run, check };
     return this.#current;
   }
 
   /** S26: the lineage and the endpoint always come from the same connection. */
-  #requestFor({ lineage, series, endpoint, status }: Current) {
+  #requestFor({ lineage, series, endpoint, status, check }: Current) {
     const origin = { clusterId: status.clusterId, endpoints: this.#deps.urls };
     const external = { ...origin, ...(series && { series }) };
-    return { lineage, endpoint, external } satisfies Partial<SnapshotRequest>;
+    const beforeSaving = async (signal: AbortSignal) => check?.confirmed(signal);
+    return { lineage, endpoint, external, beforeSaving } satisfies Partial<SnapshotRequest>;
   }
 
   #require(): Current {
@@ -374,7 +405,7 @@ export class BackupSource {
   }
 }
 
-function evidenceOf({ lineage, status, checkpoints }: Current): LineageEvidence {
+function evidenceOf({ lineage, status }: Current): LineageEvidence {
   const { clusterId } = status;
-  return { lineage, clusterId, position: positionOf(status), checkpoint: checkpoints.latest };
+  return { lineage, clusterId, position: positionOf(status) };
 }

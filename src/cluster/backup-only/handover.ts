@@ -19,8 +19,12 @@ export const evidenceSchema = z.object({
   lineage: z.string().min(1),
   clusterId: z.string().min(1),
   position: z.object({ revision: count, raftTerm: count, raftIndex: count }),
-  checkpoint: z.object({ revision: count, compactRevision: z.int(), hash: count }).nullable(),
 }) satisfies z.ZodType<LineageEvidence>;
+
+/** Release 0.4.0 requires the field `checkpoint`. */
+export function storedEvidence(evidence: LineageEvidence) {
+  return { ...evidence, checkpoint: null };
+}
 
 const handoverName = /\/e2d\.handover-([0-9a-f]{16})\.json$/;
 
@@ -46,7 +50,7 @@ export async function handOver(
   const own = externalLineages(entries).find(({ name }) => name === evidence.lineage);
   if (own === undefined) return false;
   const key = `${own.newest.id}/e2d.handover-${randomBytes(8).toString('hex')}.json`;
-  await catalogue.store.objects.create(key, jsonBody(evidence), bounds);
+  await catalogue.store.objects.create(key, jsonBody(storedEvidence(evidence)), bounds);
   return true;
 }
 

@@ -6,7 +6,7 @@ import { readSmallFile } from '../../adapters/etcd/data-dir/small-file.ts';
 import { readBootId } from '../../adapters/etcd/process/proc.ts';
 import { jsonOrNull } from '../../base/errors/json-or-null.ts';
 import { writeFileAtomically } from '../../base/files/atomic-file.ts';
-import { evidenceSchema } from './handover.ts';
+import { evidenceSchema, storedEvidence } from './handover.ts';
 
 /** Lets the next process continue the lineage of one that has crashed. */
 export interface ResumePoint {
@@ -38,7 +38,8 @@ export function resumePointIn(stateDir: string): ResumePoint {
     read: () => read().catch(() => null),
     async write(evidence) {
       if (evidence === null) return rm(path, { force: true });
-      await writeFileAtomically(path, JSON.stringify({ directory: await identify(), evidence }));
+      const content = { directory: await identify(), evidence: storedEvidence(evidence) };
+      await writeFileAtomically(path, JSON.stringify(content));
     },
   };
 }
@@ -56,10 +57,10 @@ export class ResumePointWriter {
     this.#onError = onError;
   }
 
-  /** Never rejects, because an older point is still true. It only takes longer to compare. */
+  /** Never rejects, because an older point is still true. */
   update(evidence: LineageEvidence): Promise<void> {
     // The revision is left out, so that a busy cluster does not cause a write for every check.
-    const key = JSON.stringify([evidence.lineage, evidence.checkpoint, evidence.position.raftTerm]);
+    const key = JSON.stringify([evidence.lineage, evidence.position.raftTerm]);
     if (this.#isRemoved || key === this.#written) return this.#writing;
     this.#written = key;
     this.#writing = this.#writing.then(() => this.#point?.write(evidence)).catch(this.#onError);

@@ -3,8 +3,12 @@ import type { ClusterId, Member, MemberStatus } from '../../../machines/facts.ts
 import { EtcdError, toEtcdError } from '../../adapters/etcd/client/etcd-error.ts';
 import type { PinnedEndpoint } from '../../adapters/etcd/client/pinned-endpoint.ts';
 import type { Timers } from '../../base/clock/clock.ts';
+import { deadline } from '../../base/clock/deadline.ts';
 import { connectionHints } from './connection-hints.ts';
 import { isMachineLocal } from './member-urls.ts';
+
+/** Nothing is backed up meanwhile, so a slow follower is not worth more. */
+const followerTimeoutMs = 1_000;
 
 /** A check that succeeded. */
 export interface SourceCheck {
@@ -22,6 +26,7 @@ export interface SourceAccess {
   readonly urls: readonly string[];
   readonly clock: Pick<Timers, 'nowMs'>;
   readonly dial: (url: string) => Promise<PinnedEndpoint>;
+  readonly timers?: Timers;
 }
 
 /** Reads a member's status through the quorum, so that a lagging member does not seem restored. */
@@ -61,10 +66,11 @@ interface KnownEndpoints {
  * of a former member may since have gone to any cluster.
  */
 export async function openSource(
-  { urls, clock, dial }: SourceAccess,
+  access: SourceAccess,
   { failedUrl, foreign, cluster, memberUrls = [] }: KnownEndpoints,
   signal: AbortSignal,
 ): Promise<OpenSource> {
+  const { urls, clock, dial } = access;
   const errors: EtcdError[] = [];
   const dialed: PinnedEndpoint[] = [];
   const others: OpenSource[] = [];
@@ -99,12 +105,44 @@ export async function openSource(
     );
     if (failedUrl === undefined && isElsewhere) chosen ??= findSuccessor();
     chosen ??= (await findKnownCluster(memberUrls)) ?? findSuccessor();
-    if (chosen !== undefined) return chosen;
   } finally {
     for (const endpoint of dialed) if (endpoint !== chosen?.endpoint) endpoint.close();
   }
+  if (chosen !== undefined) {
+    const untried = urls.filter(
+      (url) => url !== failedUrl && !dialed.some((one) => one.url === url),
+    );
+    return preferFollower(chosen, { ...access, urls: untried }, signal);
+  }
   const explained = [...errors.map((error) => error.message), ...connectionHints(errors)];
   throw new EtcdError(errors[0]?.code ?? 'unavailable', explained.join(' '));
+}
+
+/** S36: snapshots load the member that sends them, and every write waits for the leader. */
+async function preferFollower(
+  source: OpenSource,
+  { urls, clock, dial, timers }: SourceAccess,
+  signal: AbortSignal,
+): Promise<OpenSource> {
+  const { clusterId, memberId, leaderId, raftTerm } = source.status;
+  if (memberId !== leaderId || urls.length === 0) return source;
+  const limit = deadline(followerTimeoutMs, signal, timers);
+  const dialed = await Promise.all(urls.map((url) => dial(url).catch(() => null)));
+  const endpoints = dialed.filter((endpoint) => endpoint !== null);
+  const followers = endpoints.map(async (endpoint) => {
+    const check = await checkSource(endpoint, clock, limit);
+    const { status, denial } = check;
+    // S22: a clone has the same IDs, but rarely the same leader in the same term.
+    const follows =
+      status.clusterId === clusterId &&
+      status.leaderId === leaderId &&
+      status.raftTerm === raftTerm;
+    if (follows && status.memberId !== leaderId && denial === null) return { endpoint, ...check };
+    throw new Error(`${endpoint.url} is no follower of ${source.endpoint.url}`);
+  });
+  const chosen = await Promise.any(followers).catch(() => source);
+  for (const one of [source.endpoint, ...endpoints]) if (one !== chosen.endpoint) one.close();
+  return chosen;
 }
 
 /**

@@ -2,16 +2,24 @@ import { hash } from 'node:crypto';
 import type { StoredEvent } from '../../../machines/backup/change-log-segments.ts';
 import type { ChangeRange } from '../../../machines/backup/planner/types.ts';
 import type { ExternalOrigin } from '../../../machines/backup/snapshot-record.ts';
-import type { KeyspaceHash } from '../../adapters/etcd/client/endpoint.ts';
 import { EtcdError } from '../../adapters/etcd/client/etcd-error.ts';
+import { systemClock as clock } from '../../base/clock/clock.ts';
 import { anySignal, deadline } from '../../base/clock/deadline.ts';
+import { textOf } from '../../base/errors/e2d-error.ts';
 import { eventLine } from '../backup/change-log/segments/event-lines.ts';
+import { compareWithStored, type HistoryVerdict } from '../backup/digests/compare-history.ts';
+import { DigestReader } from '../backup/digests/digest-reader.ts';
 import type { RestoreContext, RestoreRequest } from './request.ts';
 
 const watchTimeoutMs = 5_000;
-const hashTimeoutMs = 60_000;
+/** A database up to this size is read in about a second, so its digest is always compared. */
+const smallBytes = 64 * 2 ** 20;
 /** How many of the last stored revisions to compare. Fewer are tried if etcd has compacted them. */
 const windows = [100, 10, 1];
+const causes = {
+  undigested: 'the backup has no digest.',
+  unknown: 'etcd has compacted the revision to compare, or the backup is unreadable.',
+};
 
 /**
  * S22, S26: returns why the cluster is not the one in a lineage of `e2d backup`, or null if nothing
@@ -23,7 +31,7 @@ export async function whyOtherHistory(
   context: RestoreContext,
 ): Promise<string | null> {
   const { etcd, backup, seeker, signal } = context;
-  const { clusterId: running, raftTerm } = await etcd.status({ signal });
+  const { clusterId: running, raftTerm, dbSizeBytes } = await etcd.status({ signal });
   if (running !== clusterId)
     return `The backup is of cluster ${clusterId}, but this is ${running}.`;
   // A point in time may well be in a history that the cluster has left.
@@ -38,27 +46,46 @@ export async function whyOtherHistory(
   if (records.some((record) => record.raftTerm > raftTerm))
     return `${replaced}: its Raft term is lower than that of the backup.`;
   const range = plan.kind === 'plan' ? plan.ranges.at(-1) : undefined;
-  for (const size of windows) {
-    if (range === undefined) break;
-    const first = Math.max(range.first, range.last - size + 1);
-    const isSame = await hasSameChanges({ ...range, first }, context);
-    if (isSame === false) return `${replaced}: it has different changes up to revision ${stored}.`;
-    if (isSame) return null;
+  const endsAlike = range === undefined ? null : await hasSameEnd(range, context);
+  if (endsAlike === false) return `${replaced}: it has different changes up to revision ${stored}.`;
+  const isLarge = dbSizeBytes > smallBytes;
+  if (endsAlike && isLarge) return null;
+  const verdict = await compareDigests(stored, isLarge, context);
+  if (verdict === 'different') return `${replaced}: it has different keys than the backup.`;
+  if (verdict !== 'same' && !endsAlike) {
+    const cause = typeof verdict === 'string' ? causes[verdict] : textOf(verdict.error);
+    context.warn(`Cannot check that this cluster has the history of the backup: ${cause}`);
   }
-  const known = records.find(({ hashKv }) => hashKv)?.hashKv;
-  if (!known || !(await hasOtherHash(known, context))) return null;
-  return `${replaced}: it has different keys at revision ${known.revision}.`;
+  return null;
 }
 
-/** False if etcd cannot tell: it may have compacted since, or this user may not ask for a hash. */
-async function hasOtherHash(known: KeyspaceHash, { etcd, signal }: RestoreContext) {
+/** S35: an error decides nothing. For example, only root may ask for a snapshot. */
+async function compareDigests(
+  revision: number,
+  isLarge: boolean,
+  { etcd, snapshots, lived, inform, signal }: RestoreContext,
+): Promise<HistoryVerdict | { readonly error: unknown }> {
+  const newest = lived[0]?.snapshots[0]?.record;
+  if (newest?.digests === undefined) return 'undigested';
   try {
-    const live = await etcd.hashKv(known.revision, { signal, timeoutMs: hashTimeoutMs });
-    return live.compactRevision === known.compactRevision && live.hash !== known.hash;
+    // This fails for a compacted revision, whose digest the database cannot give either.
+    await etcd.serializableRead({ revision, signal });
+    if (isLarge) inform("Reading the cluster's database, to compare it with the backup.");
+    const comparison = { endpoint: etcd, reader: new DigestReader({ clock }), clock, signal };
+    return await compareWithStored(snapshots, newest.lineage, comparison);
   } catch (error) {
-    if (signal.aborted || !(error instanceof EtcdError)) throw error;
-    return false;
+    signal.throwIfAborted();
+    return { error };
   }
+}
+
+async function hasSameEnd(range: ChangeRange, context: RestoreContext): Promise<boolean | null> {
+  for (const size of windows) {
+    const first = Math.max(range.first, range.last - size + 1);
+    const isSame = await hasSameChanges({ ...range, first }, context);
+    if (isSame !== null) return isSame;
+  }
+  return null;
 }
 
 /** Null if etcd cannot tell: the history may be compacted, or this user may not watch all keys. */

@@ -29,6 +29,7 @@ export function composeBackupOnly(
     config: { ...snapshots, retention: { ...snapshots.retention, prunesAncestors: true } },
     lineage: async () => source.current?.lineage ?? null,
     revision: async () => source.current && revisionOf(source.current.endpoint),
+    runOf: (endpoint) => (endpoint === source.current?.endpoint ? source.current.run : null),
     onProblem: throttledLogger((message) => log.warn({ rule: 'S19' }, message), clock),
     onOtherCluster: (warning) => log.warn({ rule: 'S33' }, `An operator is needed: ${warning}.`),
   });

@@ -2,14 +2,14 @@ import { deadline, hasExpired } from '../../../base/clock/deadline.ts';
 import type { EndpointTls } from './connection.ts';
 import type { CallOptions, KeyspaceHash } from './endpoint.ts';
 import { EtcdError, errorAtEndpoint } from './etcd-error.ts';
-import { type Dialling, dialHttp2, grpcRequest, grpcResponse } from './grpc-over-http2.ts';
+import { dialHttp2, grpcRequest, grpcResponse } from './grpc-over-http2.ts';
 import { loadEtcd3 } from './load-etcd3.ts';
 
 /** Hashing reads every key, possibly from a slow disk. */
 const defaultTimeoutMs = 60_000;
 const maxResponseBytes = 64 * 1024;
 
-interface HashRequest extends CallOptions, Dialling {
+interface HashRequest extends CallOptions {
   readonly revision: number;
   readonly token?: string | null;
 }
@@ -21,7 +21,7 @@ interface HashRequest extends CallOptions, Dialling {
 export async function readHashKv(
   url: string,
   tls: EndpointTls | undefined,
-  { revision, token = null, signal, timeoutMs = defaultTimeoutMs, dial = dialHttp2 }: HashRequest,
+  { revision, token = null, signal, timeoutMs = defaultTimeoutMs }: HashRequest,
 ): Promise<KeyspaceHash> {
   const { decodeMessage, encodeMessage } = await loadEtcd3();
   const timeoutSignal = deadline(timeoutMs, signal);
@@ -34,7 +34,7 @@ export async function readHashKv(
         )
       : new EtcdError(signal?.aborted ? 'aborted' : 'unavailable', `${url}: ${text}`, cause);
   if (timeoutSignal.aborted) throw requestError('the request was cancelled.', timeoutSignal.reason);
-  const session = dial(url, tls);
+  const session = dialHttp2(url, tls);
   const destroy = () => session.destroy(new Error('the request was cancelled'));
   timeoutSignal.addEventListener('abort', destroy);
   try {

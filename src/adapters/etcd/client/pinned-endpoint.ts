@@ -12,7 +12,6 @@ import {
   toEtcdError,
 } from './etcd-error.ts';
 import { dialHttp2, grpcRequest, grpcResponse } from './grpc-over-http2.ts';
-import { readHashKv } from './hash-kv.ts';
 import { loadEtcd3 } from './load-etcd3.ts';
 import type { Responses } from './messages.ts';
 import { readOnlyEndpoint } from './read-only-endpoint.ts';
@@ -25,7 +24,7 @@ const defaultTimeoutMs = 5_000;
 const maxResponseBytes = 64 * 1024;
 
 /**
- * A read-only endpoint whose revisions, hashes, snapshots and watches all come from one TCP
+ * A read-only endpoint whose revisions, snapshots and watches all come from one TCP
  * connection, and therefore from one etcd process. It never reconnects (S26).
  */
 export interface PinnedEndpoint extends EtcdEndpoint {
@@ -64,8 +63,6 @@ export function createPinnedEndpoint(url: string, given: ConnectionOptions): Pin
     async linearizableRead(call) {
       await checkAccess(call);
     },
-    hashKv: async (revision, call = {}) =>
-      readHashKv(url, undefined, { ...call, ...(await connection.access(call)), revision }),
     snapshot: async (call) => openSnapshot(url, { ...call, ...(await connection.access(call)) }),
     async watch(range) {
       const { dial, token } = await connection.access(range);

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { withoutSeries } from '../../../../machines/backup/series.ts';
 import { makeSnapshotId, utcSeconds } from '../../../../machines/backup/snapshot-id.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import {
@@ -158,8 +159,10 @@ async function uploadAll(
   const { packed, revisionAtMost } = await uploadData(upload, id, context);
   const { proof, isOtherHistory } = await context.scanning.finish();
   const past = { ...options.past, ...(isOtherHistory && { changes: { upTo: 0, differ: true } }) };
+  const { external } = options.describe;
   const record = {
     ...recordOf(facts, packed, { ...options, past }),
+    ...(isOtherHistory && external && { external: withoutSeries(external) }),
     digests: sealProof(proof, id, options.key),
     ...(revisionAtMost > status.revision && { revisionAtMost }),
   };

@@ -1,4 +1,5 @@
 import { originOf } from '../../../../machines/backup/external-lineages.ts';
+import { lineageBefore } from '../../../../machines/backup/series.ts';
 import { latestHistory, snapshotsByLineage } from '../../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import {
@@ -54,7 +55,8 @@ export async function takeAndUploadSnapshot(
 ): Promise<SnapshotRecord> {
   const { config, encryptionKey } = snapshots;
   const { endpoint, lineage, clock, signal, onProblem, seen, external } = request;
-  const { storedEnd, ...changes } = await lastStoredChanges(snapshots, request);
+  const compared = { ...request, lineage: lineageBefore(seen.entries, lineage, external?.series) };
+  const { storedEnd, ...changes } = await lastStoredChanges(snapshots, compared);
   const past = { ...storedLineageState(seen, lineage), ...changes };
   const cluster = await checkedClusterRecord(request);
   // Read this before the data, so that a change of users that the snapshot misses is detected

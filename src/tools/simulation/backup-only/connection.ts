@@ -38,11 +38,6 @@ export function connect(cluster: Cluster, url: string, client: StoreProcess): Pi
     lost: lost.signal,
     checkAccess: (options) => endpoint.linearizableRead(options).then(() => null),
     usersMark: async () => 'no users',
-    hashKv: (revision, options) =>
-      call(
-        local((member) => refusalAt(revision, member) ?? member.machine.history.hashAt(revision)),
-        options,
-      ),
     serializableRead: (options) =>
       call(
         local((member) => refusalAt(options?.revision, member) ?? undefined),

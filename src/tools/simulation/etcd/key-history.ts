@@ -1,6 +1,4 @@
-import { crc32 } from 'node:zlib';
 import type { StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
-import type { KeyspaceHash } from '../../../adapters/etcd/client/endpoint.ts';
 import { CompactedError, type EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import type { WatchedEvent } from '../../../adapters/etcd/client/watch-messages.ts';
 import type { Keyspace, StoredValue } from './keyspace.ts';
@@ -19,7 +17,7 @@ export interface KeptHistory {
   readonly revision: number;
 }
 
-/** The changes of keys since the last compaction, for watches and hashes. */
+/** The changes of keys since the last compaction, for watches and digests. */
 export class KeyHistory {
   #changes: Change[] = [];
   #compactedAt = 0;
@@ -37,15 +35,6 @@ export class KeyHistory {
   restore(keys: Keyspace['keys'], revision: number): void {
     this.#base = new Map(keys);
     this.compact(revision);
-  }
-
-  /** Like etcd's hash, it covers every version of a key that compaction has left. */
-  hashAt(revision: number): KeyspaceHash | EtcdError {
-    if (revision < this.#compactedAt) return new CompactedError(this.#compactedAt);
-    const base = [...this.#base].sort(([a], [b]) => (a < b ? -1 : 1));
-    const changes = this.#changes.filter((change) => change.revision <= revision);
-    const hash = crc32(JSON.stringify([base, changes]));
-    return { revision, compactRevision: this.#compactedAt || -1, hash };
   }
 
   keptAt(revision: number): KeptHistory {

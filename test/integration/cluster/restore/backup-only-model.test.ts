@@ -330,16 +330,9 @@ async function replaceCluster(run: Run): Promise<void> {
   await run.expectNewLineage(/different keys|compacted/);
 }
 
-/** The last hash still matches, because the histories differ only after it. */
+/** The histories differ only in their last few changes. */
 async function rollBackDisks(run: Run): Promise<void> {
   const copyOf = ({ dataDir }: EtcdProcess) => `${dataDir}.copy`;
-  // A clean stop takes a hash. One that is still due could otherwise follow the writes below.
-  // The first start may begin a lineage, which needs another hash.
-  for (let starts = 0; starts < 2; starts += 1) {
-    expect(await run.backup.end(), run.backup.log).toBe(0);
-    run.backup = run.startCopy();
-    run.lineage = await run.follows(run.backup);
-  }
   await run.restartEtcd((member) => cp(member.dataDir, copyOf(member), { recursive: true }));
   const kept = [...run.history];
   await run.writeAndStore();
@@ -351,7 +344,7 @@ async function rollBackDisks(run: Run): Promise<void> {
   });
   await run.recordTime(false);
   run.backup.signal('SIGCONT');
-  await run.expectNewLineage(/different changes/);
+  await run.expectNewLineage(/different keys/);
 }
 
 async function checkKeyAt(run: Run, keys: Keys, at: string, isCovered: boolean): Promise<void> {

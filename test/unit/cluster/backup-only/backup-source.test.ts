@@ -1,15 +1,16 @@
-import { expect, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { LineageEvidence } from '../../../../machines/backup-only/continuity.ts';
 import type { PinnedEndpoint } from '../../../../src/adapters/etcd/client/pinned-endpoint.ts';
 import { storeError } from '../../../../src/adapters/object-stores/store-error.ts';
 import { systemClock as clock } from '../../../../src/base/clock/clock.ts';
+import type { HistoryVerdict } from '../../../../src/cluster/backup/digests/compare-history.ts';
+import type { SnapshotRequest } from '../../../../src/cluster/backup/host.ts';
 import type { StoreManager } from '../../../../src/cluster/backup/manager.ts';
 import { BackupSource } from '../../../../src/cluster/backup-only/backup-source.ts';
 import { member, status } from '../../../support/builders.ts';
 import { BackupFixture } from '../../../support/built-backup.ts';
 
 const { signal } = new AbortController();
-const hashKv = { revision: 10, compactRevision: 0, hash: 7 };
 const external = { clusterId: 'c1', endpoints: ['a', 'b'], sequence: 1 };
 
 /** Only the endpoint `up` answers. */
@@ -27,16 +28,23 @@ function sourceOf(clusterId: string, up = 'a') {
       checkAccess: async () => (url === up ? null : expect.unreachable('refused')),
       memberList: async () => ({ members: [] }),
       status: async () => status('a', { clusterId, revision: 10 }),
-      hashKv: async () => hashKv,
       close: () => undefined,
     }) as unknown as PinnedEndpoint;
   const storeReceived = async () => {
     if (outage.isFull) throw storeError('full', { place: 's3://b', doing: 'write' });
   };
   const prune = vi.fn(async () => undefined);
-  const flush = async () => 10;
-  const backup = { open, storeReceived, prune, flush } as unknown as StoreManager;
-  const log = { info: () => undefined, warn: () => undefined };
+  const flush = vi.fn(async (_: SnapshotRequest) => 10);
+  const compare = vi.fn(async (): Promise<HistoryVerdict> => 'same');
+  const saved: SnapshotRequest[] = [];
+  const take = async (request: SnapshotRequest) => {
+    await request.beforeSaving?.(signal);
+    saved.push(request);
+  };
+  const backup = { open, storeReceived, prune, flush, compare, take } as unknown as StoreManager;
+  const logged: unknown[] = [];
+  const write = (...parts: unknown[]) => void logged.push(...parts);
+  const log = { info: write, warn: write };
   const disk: { point: LineageEvidence | null } = { point: null };
   const resumePoint = {
     read: async () => disk.point,
@@ -48,6 +56,10 @@ function sourceOf(clusterId: string, up = 'a') {
     store,
     outage,
     prune,
+    flush,
+    compare,
+    saved,
+    logged,
     disk,
     source,
     connect: async () => (await source.connect(signal)).identity.lineage,
@@ -57,7 +69,7 @@ function sourceOf(clusterId: string, up = 'a') {
 test('S1: a failover during an outage of the backup store keeps the lineage', async () => {
   const { store, outage, prune, connect } = sourceOf('c1');
   const lineage = await connect();
-  store.snapshot(10, { lineage, external, hashKv });
+  store.snapshot(10, { lineage, external });
   outage.isOn = true;
   await expect(connect()).rejects.toMatchObject({ code: 'E2D_STORE_UNREACHABLE' });
   Object.assign(outage, { isOn: false, isFull: true });
@@ -85,11 +97,95 @@ test.each([
 
 test('S26: a handover replaces the resume point', async () => {
   const { store, disk, source, connect } = sourceOf('c1');
-  store.snapshot(10, { lineage: 'l1', external, hashKv });
+  store.snapshot(10, { lineage: 'l1', external });
   const position = { revision: 10, raftTerm: 1, raftIndex: 1 };
-  disk.point = { lineage: 'l1', clusterId: 'c1', position, checkpoint: null };
+  disk.point = { lineage: 'l1', clusterId: 'c1', position };
   expect(await connect()).toBe('l1');
   await source.finish(signal);
   expect(store.objects.keys.join()).toContain('handover');
   expect(disk.point).toBeNull();
+});
+
+describe('S35: while a new connection is compared with its lineage', () => {
+  const continued = expect.objectContaining({ news: 'lineage.continued' });
+
+  async function comparing() {
+    const parts = sourceOf('c1');
+    const { raftTerm, raftAppliedIndex: raftIndex } = status('a');
+    const position = { revision: 10, raftTerm, raftIndex };
+    parts.store.snapshot(10, { lineage: 'l1', external, ...position });
+    parts.disk.point = { lineage: 'l1', clusterId: 'c1', position };
+    let settle: (result: HistoryVerdict | Error) => void;
+    parts.compare.mockReturnValueOnce(
+      new Promise((resolve, reject) => {
+        settle = (result) => (result instanceof Error ? reject(result) : resolve(result));
+      }),
+    );
+    expect(await parts.connect()).toBe('l1');
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const wait = () => vi.advanceTimersByTimeAsync(3_000);
+    const answer = (result: HistoryVerdict | Error) => {
+      settle(result);
+      return wait();
+    };
+    const request = { trigger: 'interval' } as Parameters<BackupSource['take']>[0];
+    return { ...parts, wait, answer, take: () => parts.source.take(request, signal).catch(String) };
+  }
+
+  test.each(['same', 'undigested'] as const)('a snapshot waits for "%s"', async (verdict) => {
+    const { take, wait, answer, saved, logged } = await comparing();
+    void take();
+    await wait();
+    expect(saved).toEqual([]);
+    expect(logged).not.toContainEqual(continued);
+    await answer(verdict);
+    expect(saved).toMatchObject([{ lineage: 'l1' }]);
+    expect(logged.some((one) => continued.asymmetricMatch(one))).toBe(verdict === 'same');
+  });
+
+  test.each([
+    ['different', undefined],
+    ['unknown', 'l1'],
+    [new Error('unreadable'), 'l1'],
+  ] as const)('a new lineage follows "%s", without another read', async (result, series) => {
+    const { source, connect, take, answer, saved, logged, compare } = await comparing();
+    const [refusal, ended] = [take(), source.watch(() => undefined, signal)];
+    await answer(result);
+    expect(await refusal).toContain('Cannot continue lineage l1');
+    expect(await ended).toMatchObject({ code: 'E2D_WRONG_LINEAGE' });
+    expect(await connect()).not.toBe('l1');
+    await take();
+    expect(saved.map((one) => one.external?.series?.name)).toEqual([series]);
+    expect(compare).toHaveBeenCalledOnce();
+    expect(logged).not.toContainEqual(continued);
+  });
+
+  test('S1: an outage only delays the result', async () => {
+    const { answer, logged } = await comparing();
+    await answer(storeError('unreachable', { place: 's3://b', doing: 'list' }));
+    expect(logged).toContainEqual(continued);
+  });
+
+  test('the next connection is another run, and is compared again', async () => {
+    const { source, connect, compare } = await comparing();
+    const before = source.current?.run.id;
+    expect(await connect()).toBe('l1');
+    expect(source.current?.run.id).not.toBe(before);
+    expect(compare).toHaveBeenCalledTimes(2);
+  });
+
+  test('S30: a planned stop stores the writes without the result', async () => {
+    const { source, store, wait, flush, logged } = await comparing();
+    await Promise.all([source.finish(signal), wait()]);
+    expect(flush).toHaveBeenCalledOnce();
+    expect(logged).toContainEqual(expect.stringContaining('stay unverified'));
+    expect(store.objects.keys.join()).toContain('handover');
+  });
+
+  test('S30: a planned stop stores another history in a new lineage', async () => {
+    const { source, answer, flush } = await comparing();
+    await Promise.all([source.finish(signal), answer('different')]);
+    expect(flush.mock.lastCall?.[0].lineage).not.toBe('l1');
+  });
 });

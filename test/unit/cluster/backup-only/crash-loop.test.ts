@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -16,7 +16,6 @@ import {
 import { pruneStore } from '../../../../src/cluster/backup/retention/prune.ts';
 import { removeAbandonedUploads } from '../../../../src/cluster/backup-only/abandoned-uploads.ts';
 import { seriesToJoin } from '../../../../src/cluster/backup-only/choose-lineage.ts';
-import type { Comparison } from '../../../../src/cluster/backup-only/prove-continuity.ts';
 import { resumePointIn } from '../../../../src/cluster/backup-only/resume-point.ts';
 import { status } from '../../../support/builders.ts';
 import { BackupFixture, second } from '../../../support/built-backup.ts';
@@ -45,11 +44,14 @@ class CrashLoop {
     const [lineage, revision] = [`l${++this.starts}`, 10 * this.starts];
     const at = { revision: revision + bump, raftTerm, raftAppliedIndex: 900 };
     const now = status('a', { clusterId: 'c1', ...at });
-    const series = await seriesToJoin({ text: '', isOtherHistory }, {
-      status: now,
-      store: store.view,
-      signal,
-    } as Comparison);
+    const series = await seriesToJoin(
+      { text: '', isOtherHistory },
+      {
+        status: now,
+        store: store.view,
+        signal,
+      },
+    );
     const source = { clusterId: 'c1', endpoints: ['http://a:2379'], ...(series && { series }) };
     const external = originOf(await this.entries(), lineage, source);
     const origin = { lineage, parent: null, external, retention };
@@ -173,9 +175,10 @@ test('S26: a copy of the state dir has no resume point', async () => {
     lineage: 'l1',
     clusterId: 'c1',
     position: { ...position, revision: 9 },
-    checkpoint: null,
   };
   await resumePointIn(original).write(evidence);
+  const stored = JSON.parse(readFileSync(join(original, 'resume-point.json'), 'utf8'));
+  expect(stored.evidence, 'as release 0.4.0 requires').toEqual({ ...evidence, checkpoint: null });
   cpSync(original, copy, { recursive: true });
   expect(await resumePointIn(original).read()).toEqual(evidence);
   expect(await resumePointIn(copy).read()).toBeNull();

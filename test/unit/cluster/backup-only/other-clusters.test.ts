@@ -16,7 +16,10 @@ function accessTo(clusters: Map<string, string>, urls = ['a', 'b']) {
       lost: signal,
       checkAccess: async () => null,
       memberList: async () => ({ members: membersAt(url) }),
-      status: async () => ({ clusterId: clusters.get(url) ?? expect.unreachable('refused') }),
+      status: async () => ({
+        memberId: url,
+        clusterId: clusters.get(url) ?? expect.unreachable('refused'),
+      }),
       close: () => undefined,
     }) as unknown as PinnedEndpoint;
   return { urls, clock: { nowMs: () => 0 }, dial };

@@ -7,6 +7,7 @@ import {
   createPinnedEndpoint,
   type PinnedEndpoint,
 } from '../../../../src/adapters/etcd/client/pinned-endpoint.ts';
+import { rejectOnAbort } from '../../../../src/base/clock/reject-on-abort.ts';
 import { checkSource, openSource } from '../../../../src/cluster/backup-only/source-connection.ts';
 
 const { signal } = new AbortController();
@@ -58,7 +59,31 @@ test('suggests TLS if the server closes a plain HTTP connection', async () => {
   const pinned = createPinnedEndpoint(`http://127.0.0.1:${port}`, {});
   onTestFinished(() => pinned.close());
   await once(pinned.lost, 'abort');
+  await expect(pinned.hashKv(1), 'S36').rejects.toThrow('makes no changes');
 
   const endpoint = endpointWith(() => Promise.reject(pinned.lost.reason));
   await expect(open(endpoint)).rejects.toThrow('start its URL with https://');
+});
+
+test.each([
+  [['leader', 'frozen', 'follower'], 'follower'],
+  [['leader', 'frozen', 'foreign', 'clone'], 'leader'],
+])('S36: a follower is preferred among %j', async (urls, expected) => {
+  const connected = new Set<string>();
+  const dial = async (url: string) => {
+    connected.add(url);
+    const clusterId = url === 'foreign' ? 'c2' : 'c1';
+    const raftTerm = url === 'clone' ? 2 : 5;
+    return {
+      ...endpointWith(async (call) =>
+        url === 'frozen' ? rejectOnAbort(call?.signal ?? signal) : null,
+      ),
+      url,
+      status: async () => ({ clusterId, raftTerm, memberId: url, leaderId: 'leader' }),
+      close: () => connected.delete(url),
+    } as unknown as PinnedEndpoint;
+  };
+  const known = { failedUrl: undefined, foreign: new Map(), cluster: null };
+  const { endpoint } = await openSource({ urls, clock, dial }, known, signal);
+  expect([endpoint.url, ...connected]).toEqual([expected, expected]);
 });

@@ -2,10 +2,14 @@ import { describe, expect, test } from 'vitest';
 import type { PointInTime } from '../../../../machines/backup/point-in-time.ts';
 import { EtcdError } from '../../../../src/adapters/etcd/client/etcd-error.ts';
 import type { E2dError } from '../../../../src/base/errors/e2d-error.ts';
+import { sealProof } from '../../../../src/cluster/backup/digests/sealed-proof.ts';
 import { catchUpWithCluster } from '../../../../src/cluster/restore-keys/await-backup.ts';
 import type { RestoreContext } from '../../../../src/cluster/restore-keys/request.ts';
 import { selectorOf } from '../../../../src/cluster/restore-keys/selector.ts';
+import { BackupFixture } from '../../../support/built-backup.ts';
+import { expectedDigest } from '../../../support/expected-digest.ts';
 import { putOf, revisionOf } from '../backup/change-log/segments/samples.ts';
+import { database, put, root, record as rowOf } from '../backup/digests/bolt-pages.ts';
 
 test('S26: the last value of a key is not read before its last write is backed up', async () => {
   const stop = new AbortController();
@@ -36,21 +40,30 @@ test('S26: the last value of a key is not read before its last write is backed u
 
 describe('S26: a backup that e2d backup took', () => {
   const stored = [revisionOf(12, [putOf('/a', 'old')]), revisionOf(13)];
-  const hashKv = { revision: 1, compactRevision: 0, hash: 7 };
-  const record = { external: { clusterId: 'c1' }, raftTerm: 3, hashKv };
-  const live = { clusterId: 'c1', raftTerm: 3, changes: stored, compacted: 0, hash: 7 };
+  const historyWith = (early: string) => [put(2, '/early', early), put(13, '/a')];
+  const store = new BackupFixture();
+  const record = store.snapshot(13, {
+    external: { clusterId: 'c1', endpoints: [], sequence: 1 },
+    raftTerm: 3,
+    digests: sealProof({ first: 13, digests: expectedDigest(historyWith('same')) }, '', null),
+  });
+  const live = { clusterId: 'c1', raftTerm: 3, changes: stored, compacted: 0, early: 'same' };
+  let reads = 0;
   const same = {
     ...live,
+    dbSizeBytes: 20_000,
+    isRoot: true,
     isNamed: false,
     isLineageImplied: false,
     ranges: [{ first: 2, last: 13 }],
   };
 
   async function outcomeOf(differences: Partial<typeof same>, at: PointInTime | null = null) {
-    const { clusterId, raftTerm, changes, compacted, hash, isNamed, isLineageImplied, ranges } = {
-      ...same,
-      ...differences,
-    };
+    const { clusterId, raftTerm, changes, compacted, isNamed, isLineageImplied, ranges, ...etcd } =
+      {
+        ...same,
+        ...differences,
+      };
     const since = (first: number, all: typeof stored) => all.filter((one) => one.revision >= first);
     let outcome = 'accepted';
     const context = {
@@ -58,6 +71,8 @@ describe('S26: a backup that e2d backup took', () => {
       lived: [{ lineage: 'oak', snapshots: [{ record }] }],
       seeker: { isLineageCertain: isNamed },
       isLineageImplied,
+      snapshots: store.view,
+      inform: () => undefined,
       backup: {
         plan: async () => ({ kind: 'plan', revision: 13, ranges }),
         changes: ([{ first }]: [{ first: number }]) => since(first, stored),
@@ -65,8 +80,16 @@ describe('S26: a backup that e2d backup took', () => {
       },
       etcd: {
         get: async () => null,
-        status: async () => ({ clusterId, raftTerm }),
-        hashKv: async () => ({ ...hashKv, compactRevision: compacted, hash }),
+        status: async () => ({ clusterId, raftTerm, dbSizeBytes: etcd.dbSizeBytes }),
+        linearizableRead: async () => undefined,
+        async serializableRead({ revision }: { revision: number }) {
+          if (revision < compacted) throw new EtcdError('compacted', 'compacted');
+        },
+        async snapshot() {
+          if (!etcd.isRoot) throw new EtcdError('permission', 'permission denied');
+          reads += 1;
+          return { chunks: [database({ 3: root(historyWith(etcd.early).map(rowOf)) })] };
+        },
         transact: async () => ({ revision: String(changes.at(-1)?.revision) }),
         async watch({ from }: { from: number }) {
           if (from < compacted) throw new EtcdError('compacted', 'compacted');
@@ -99,10 +122,26 @@ describe('S26: a backup that e2d backup took', () => {
   });
 
   test('is refused for a replaced cluster, even if no changes can be compared', async () => {
-    expect(await outcomeOf({ ranges: [], hash: 8 })).toBe('E2D_OTHER_CLUSTER');
+    expect(await outcomeOf({ ranges: [], early: 'other', dbSizeBytes: 1e9 })).toBe(
+      'E2D_OTHER_CLUSTER',
+    );
     expect(await outcomeOf({ compacted: 13, raftTerm: 2 })).toBe('E2D_OTHER_CLUSTER');
-    expect(await outcomeOf({ compacted: 13, hash: 8 })).toBe('accepted');
+    expect(await outcomeOf({ compacted: 13, early: 'other' })).toBe('E2D_OTHER_CLUSTER');
     expect(await outcomeOf({ ranges: [] })).toBe('accepted');
+  });
+
+  test('S35: is refused for another history that ends with the same changes', async () => {
+    expect(await outcomeOf({ early: 'other' })).toBe('E2D_OTHER_CLUSTER');
+  });
+
+  test('needs no read of the database where that is costly, useless or forbidden', async () => {
+    reads = 0;
+    expect(await outcomeOf({ dbSizeBytes: 1e9 })).toBe('accepted');
+    expect(await outcomeOf({ changes: replaced })).toBe('E2D_OTHER_CLUSTER');
+    expect(await outcomeOf({ compacted: 14 })).toMatch(/^warning: Cannot check .*compacted/);
+    expect(await outcomeOf({ isRoot: false })).toBe('accepted');
+    expect(await outcomeOf({ isRoot: false, ranges: [] })).toMatch(/^warning: .*permission denied/);
+    expect(reads).toBe(0);
   });
 
   test('is accepted for its own cluster, or if the operator chooses it', async () => {
