@@ -141,7 +141,10 @@ export interface StoredChanges {
 
 /** The lineage's latest restore test: a snapshot was restored into a scratch etcd and compared. */
 export interface SnapshotRestoreTest
-  extends Pick<RestoreTestRecord, 'outcome' | 'sentence' | 'provenAt' | 'rtoMs' | 'measured'> {
+  extends Pick<
+    RestoreTestRecord,
+    'outcome' | 'sentence' | 'provenAt' | 'rtoMs' | 'measured' | 'verifiedRevision'
+  > {
   readonly snapshotId: string;
 }
 

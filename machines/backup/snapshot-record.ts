@@ -128,12 +128,14 @@ export interface RestoreTestRecord {
   readonly version: 1;
   /** When the restore test ran. */
   readonly provenAt: string;
-  /** `inconclusive` means that etcd serves the data, but the recorded hash cannot be compared. */
+  /** `inconclusive` means that the snapshot is neither proven nor known to be unreadable. */
   readonly outcome: 'proven' | 'inconclusive' | 'failed';
   /** Says what was compared, or what was wrong. */
   readonly sentence: string;
   readonly keys: number | null;
   readonly revision: number | null;
+  /** S35: where the keys matched etcd's digest. Null or absent if they are unverified. */
+  readonly verifiedRevision?: number | null;
   /** The time from the start of the download until etcd served. */
   readonly rtoMs: number | null;
   /**

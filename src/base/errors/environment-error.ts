@@ -1,6 +1,11 @@
 import { E2dError } from './e2d-error.ts';
 
-const badDataCodes = new Set(['E2D_SNAPSHOT_CORRUPT', 'E2D_SNAPSHOT_EMPTY', 'E2D_CHAIN_BROKEN']);
+const badDataCodes = new Set([
+  'E2D_SNAPSHOT_CORRUPT',
+  'E2D_SNAPSHOT_DIGEST',
+  'E2D_SNAPSHOT_EMPTY',
+  'E2D_CHAIN_BROKEN',
+]);
 /** The codes of an `EtcdError` that an overloaded machine can cause. */
 const overloadCodes = new Set(['deadline', 'unavailable', 'no-leader', 'aborted']);
 const errnoName = /^E[A-Z]+$/;

@@ -7,6 +7,12 @@ export const snapshotCodes: Readonly<Record<string, CodeMeaning>> = {
     sentence: 'The snapshot is truncated or corrupt.',
     remedy: 'Run "e2d snapshot list" and choose another snapshot.',
   },
+  E2D_SNAPSHOT_DIGEST: {
+    exit: 1,
+    sentence: "The data does not match etcd's digest, or that digest was changed or removed.",
+    remedy:
+      'Restore the point that the message names, or export the data with "e2d snapshot get --skip-verification".',
+  },
   E2D_SNAPSHOT_EMPTY: {
     exit: 1,
     sentence: 'The snapshot contains no database.',

@@ -1,4 +1,5 @@
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
+import { describeVerification } from '../../cluster/restore/describe-verification.ts';
 import type { RestoreReceipt } from '../../cluster/restore/receipt.ts';
 import { linesOf, type Row } from '../snapshot/render.ts';
 
@@ -11,6 +12,7 @@ export function renderReceipt(receipt: RestoreReceipt, path: string): string {
       : `all writes up to revision ${source.revision} (source: ${source.name})`;
   const rows: readonly Row[] = [
     ['kept', kept],
+    ['digest', describeVerification(receipt.verifiedRevision ?? null, source.revision)],
     ['discarded', describeDiscarded(receipt)],
     ...describeSafetySnapshot(receipt).map((line): Row => ['', line]),
     ...undoRows(receipt),

@@ -3,6 +3,7 @@ import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts
 import { expiryLines } from '../../adapters/etcd/data-dir/expire-moved-aside.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { howToStart } from '../../base/errors/how-to-start.ts';
+import { describeVerification } from '../../cluster/restore/describe-verification.ts';
 import type {
   FetchedRestore,
   LocalState,
@@ -41,6 +42,7 @@ export function renderPreview(preview: PreviewInput): string {
     ...warnings.map((warning) => ['WARNING', warning] as const),
     ['lineage', lineage ?? 'unknown'],
     ['will keep', `revision ${revision}, ${rows} rows, ${formatSize(sizeBytes)}`],
+    ['digest', describeVerification(fetched.verifiedRevision, revision)],
     ['members', members.length === 0 ? 'unknown' : members.join(', ')],
     [
       'etcd',
@@ -90,6 +92,7 @@ export function renderReceipt(receipt: ManualRestoreReceipt, path: string): stri
   const { snapshot, dataDir, movedTo, plan, node } = receipt;
   const rows = linesOf([
     ['restored', `${snapshot.id} at revision ${snapshot.revision} into ${dataDir}`],
+    ['digest', describeVerification(receipt.verifiedRevision ?? null, snapshot.revision)],
     ['member', `${node}, in the new lineage ${plan.id}`],
     ['old data', movedTo ?? 'none'],
     ['receipt', path],

@@ -7,17 +7,23 @@ import { type RevisionBump, revisionBumpFor } from '../../../machines/backup/rev
 import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
 import { readDatabaseEnd } from '../../adapters/etcd/data-dir/database-end.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { syncDirectory } from '../../base/files/sync-directory.ts';
+import { nameOfPlan } from '../../cluster/backup/change-log/point-names.ts';
 import { readStoredRevisions } from '../../cluster/backup/listing/latest-logs.ts';
 import {
   replaySpaceBytes,
   requireSpaceForFile,
 } from '../../cluster/backup/snapshots/disk-space.ts';
-import { type FetchPlanRequest, fetchPlan } from '../../cluster/restore/fetch-plan.ts';
+import {
+  type FetchedPlan,
+  type FetchPlanRequest,
+  fetchPlan,
+} from '../../cluster/restore/fetch-plan.ts';
 import { prepareExport } from '../../cluster/restore/offline/prepare-export.ts';
 import { snapshotTool } from '../../cluster/restore/offline/snapshot-tool.ts';
 import { refuseNewerSnapshot } from '../../cluster/restore/refuse-newer.ts';
 import type { Invocation } from '../command.ts';
-import { commandFlag } from '../own-flags.ts';
+import { commandFlag, isOn } from '../own-flags.ts';
 import { type DatabaseState, exportWarnings, readDatabaseState } from './export-warnings.ts';
 import { etcdMinorOf, locateEtcdFor } from './locate-etcd.ts';
 import { printWarnings } from './session.ts';
@@ -27,25 +33,28 @@ export interface BuildRequest extends Omit<FetchPlanRequest, 'binaries' | 'workD
   readonly onDefragment: (sizeBytes: number) => void;
 }
 
-/** A file that ends with etcd's SHA-256. */
-export interface BuiltFile extends Partial<RevisionBump> {
+export interface BuiltFile
+  extends Partial<RevisionBump>,
+    Pick<FetchedPlan, 'hasTrailer' | 'verifiedRevision'> {
   readonly sizeBytes: number;
   readonly sha256: string;
 }
 
-/** Builds the file for a point in time or a revision bump. It appears only when it is complete. */
+/** Builds the file for a plan. It appears only when it is complete and verified. */
 export async function buildExport(plan: RestorePlan, request: BuildRequest): Promise<BuiltFile> {
-  const workDir = await mkdtemp(join(dirname(request.to), '.e2d-moment-')).catch((cause) => {
+  const throwUnwritable = (cause: unknown): never => {
     throw new E2dError(`Cannot write ${request.to}: ${textOf(cause)}.`, {
       code: 'E2D_OUTPUT_FILE',
       remedy: 'Use a file in an existing, writable directory.',
       cause,
     });
-  });
+  };
+  const workDir = await mkdtemp(join(dirname(request.to), '.e2d-moment-')).catch(throwUnwritable);
   try {
     const file = join(workDir, 'content');
     const built = await build(plan, { ...request, to: file, workDir });
-    await rename(file, request.to);
+    await rename(file, request.to).catch(throwUnwritable);
+    await syncDirectory(dirname(request.to)).catch(throwUnwritable);
     return built;
   } finally {
     await rm(workDir, { recursive: true, force: true });
@@ -64,6 +73,7 @@ async function build(plan: RestorePlan, context: BuildContext): Promise<BuiltFil
   let stored: DatabaseState = { sizeBytes: 0, alarms: [] };
   const fetched = await fetchPlan(plan, {
     ...context,
+    skipsVerification: isOn('skip-verification', invocation),
     binaries: async () => binaries ?? locate(),
     onSnapshot: async () => {
       stored = await readDatabaseState(file);
@@ -73,8 +83,12 @@ async function build(plan: RestorePlan, context: BuildContext): Promise<BuiltFil
   const bump = binaries && (await prepare(plan, { ...context, ...fetched, binaries }));
   const built = binaries && (await readDatabaseState(file));
   printWarnings(exportWarnings({ entry, stored, built }), invocation);
-  const hasTrailer = binaries === null && fetched.hasTrailer;
-  return { ...(await seal(file, hasTrailer, signal)), ...bump };
+  const { sha256, hasTrailer, verifiedRevision } = fetched;
+  // A snapshot that is exported as it is keeps its bytes, even without etcd's SHA-256.
+  if (binaries === null && nameOfPlan(plan) === entry.id)
+    return { sizeBytes: (await stat(file)).size, sha256, hasTrailer, verifiedRevision };
+  const sealed = await seal(file, binaries === null && hasTrailer, signal);
+  return { ...sealed, ...bump, hasTrailer: true, verifiedRevision };
 }
 
 function bumpAmount(invocation: Invocation): number | undefined {
@@ -109,7 +123,7 @@ async function etcdThatBumps(context: BuildContext & { readonly binaries: EtcdBi
 }
 
 /** Appends the SHA-256 that etcd's own snapshots end with. Some restore tools require it. */
-async function seal(path: string, hasTrailer: boolean, signal: AbortSignal): Promise<BuiltFile> {
+async function seal(path: string, hasTrailer: boolean, signal: AbortSignal) {
   const hash = createHash('sha256');
   for await (const chunk of createReadStream(path)) {
     signal.throwIfAborted();

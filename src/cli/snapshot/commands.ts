@@ -145,6 +145,9 @@ export const snapshotCommands: readonly Command[] = [
       'as-stored': option(toggle, {
         help: 'download the stored bytes without decompressing or decrypting them',
       }),
+      'skip-verification': option(toggle, {
+        help: "export the data without comparing it with etcd's digest",
+      }),
       ...pointInTimeFlags,
       'bump-revision': option(integer(1, 10 ** 12), {
         help:

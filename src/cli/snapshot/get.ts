@@ -11,9 +11,10 @@ import type { BackupReader } from '../../cluster/backup/listing/backup-reader.ts
 import { findEntry } from '../../cluster/backup/listing/find.ts';
 import { restoreTargetFor } from '../../cluster/backup/listing/restorable-points.ts';
 import { contentBytesOf, requireSpaceForFile } from '../../cluster/backup/snapshots/disk-space.ts';
-import { type FetchRequest, fetchSnapshot } from '../../cluster/backup/snapshots/fetch-snapshot.ts';
+import type { FetchRequest } from '../../cluster/backup/snapshots/fetch-snapshot.ts';
 import { fetchStored } from '../../cluster/backup/snapshots/fetch-stored.ts';
 import { laterChangesWarnings, previewPlan } from '../../cluster/recovery/restore-point.ts';
+import { describeVerification } from '../../cluster/restore/describe-verification.ts';
 import type { RestoreProgressCallbacks } from '../../cluster/restore/fetch-plan.ts';
 import type { Invocation } from '../command.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
@@ -23,7 +24,6 @@ import { commandFlag, isOn, usageError } from '../own-flags.ts';
 import { pinnedTo, requestOf } from '../restore/restore-point.ts';
 import { chosenLineage, readBackup } from './backup-history.ts';
 import { type BuildRequest, buildExport } from './build-export.ts';
-import { exportWarnings, readDatabaseState } from './export-warnings.ts';
 import { pointInTimeOf } from './point-in-time.ts';
 import { inStore, printWarnings, type StoreSession } from './session.ts';
 
@@ -55,7 +55,7 @@ export async function run(invocation: Invocation): Promise<number> {
       requestFor,
     };
     const get = isOn('as-stored', invocation) ? getStored : getPlanned;
-    const { id, point, ...written } = await get(context)
+    const { id, point, verification, ...written } = await get(context)
       .catch((error: unknown) => {
         throw withCommands(error, invocation);
       })
@@ -65,7 +65,7 @@ export async function run(invocation: Invocation): Promise<number> {
       return 0;
     }
     terminal.out(
-      `Saved snapshot ${id} to ${path}\n  ${point}\n${describeBump(written)}` +
+      `Saved snapshot ${id} to ${path}\n  ${point}\n  ${verification}\n${describeBump(written)}` +
         `  ${formatSize(written.sizeBytes)}, SHA-256 ${written.sha256}\n` +
         nextStep(path, written),
     );
@@ -90,6 +90,8 @@ interface Written extends Partial<RevisionBump> {
   readonly id: string;
   /** The revision and the age of the data. */
   readonly point: string;
+  readonly verification: string;
+  readonly verifiedRevision: number | null;
   readonly sizeBytes: number;
   readonly sha256: string;
   /** Null if the bytes are in their stored form. */
@@ -157,7 +159,15 @@ async function getStored({
   await requireSpaceForFile(request.to, entry.storedBytes);
   const { storedBytes, storedSha256 } = await fetchStored(entry, snapshots, request);
   const point = describePoint(entry);
-  return { id: entry.id, point, sizeBytes: storedBytes, sha256: storedSha256, hasTrailer: null };
+  return {
+    id: entry.id,
+    point,
+    sizeBytes: storedBytes,
+    sha256: storedSha256,
+    hasTrailer: null,
+    verification: describeVerification(null, null),
+    verifiedRevision: null,
+  };
 }
 
 async function getPlanned({
@@ -182,14 +192,8 @@ async function getPlanned({
     const point = await describePlan(plan, backup);
     printWarnings(plan.warnings, invocation);
     printWarnings(await laterChangesWarnings(plan, backup), invocation);
-    if (id !== plan.entry.id || commandFlag('bump-revision', invocation) !== undefined) {
-      const built = await buildExport(plan, { ...request, snapshots, backup, invocation });
-      return { id, point, ...built, hasTrailer: true };
-    }
-    const fetched = await fetchSnapshot(plan.entry, snapshots, request);
-    const stored = await readDatabaseState(request.to);
-    printWarnings(exportWarnings({ entry: plan.entry, stored, built: null }), invocation);
-    const { contentBytes: sizeBytes, contentSha256: sha256, hasTrailer } = fetched;
-    return { id, point, sizeBytes, sha256, hasTrailer };
+    const built = await buildExport(plan, { ...request, snapshots, backup, invocation });
+    const verification = describeVerification(built.verifiedRevision, plan.revision);
+    return { id, point, verification, ...built };
   });
 }

@@ -70,7 +70,7 @@ function describeTrigger({ trigger, e2dVersion }: SnapshotRecord): string {
 
 function e2dRows(record: SnapshotRecord): Row[] {
   const { lineage, parent, revision, raftTerm, raftIndex, requiredSize, etcdVersion } = record;
-  const { stored, content, compression, encryptionKeyId, hashKv, members } = record;
+  const { stored, content, compression, encryptionKeyId, digests, members } = record;
   const key = encryptionKeyId === null ? 'not encrypted' : `encrypted with key ${encryptionKeyId}`;
   return [
     ['lineage', lineage],
@@ -92,7 +92,7 @@ function e2dRows(record: SnapshotRecord): Row[] {
       `${stored.sizeBytes} bytes, ${compression === 'gzip' ? 'gzip' : 'uncompressed'}, ${key}`,
     ],
     ['', `SHA-256 ${stored.sha256}`],
-    ['hash of keys', describeHash(hashKv)],
+    ['digest', digests === undefined ? 'none: it restores unverified' : 'recorded'],
   ];
 }
 
@@ -100,11 +100,6 @@ function describeParent(parent: SnapshotRecord['parent']): string {
   if (parent === null) return 'none: this lineage was bootstrapped';
   const { lineage, snapshotId, revision } = parent;
   return `${lineage ?? 'unknown'}, restored from ${snapshotId} at revision ${revision}`;
-}
-
-function describeHash(hash: SnapshotRecord['hashKv']): string {
-  if (hash === null) return 'not recorded';
-  return `${hash.hash} at revision ${hash.revision}, compacted to ${hash.compactRevision}`;
 }
 
 function foreignRows(entry: Exclude<SnapshotEntry, { kind: 'e2d' }>): Row[] {

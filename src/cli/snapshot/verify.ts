@@ -33,6 +33,8 @@ interface Verdict {
   readonly sentence: string;
   /** The time from the download until etcd serves, or null if no restore was attempted. */
   readonly rtoMs: number | null;
+  /** S35: the revision at which a restore test matched etcd's digest, or null. */
+  readonly verifiedRevision: number | null;
 }
 
 /** Checks one entry. A rejection does not mean that the snapshot is bad. */
@@ -193,7 +195,7 @@ function contentCheck({ snapshots, signal }: StoreSession, inWorkDir: InWorkDir)
     return `Size and SHA-256 match. ${content} Use --restore to test its change log too.`;
   };
   return async (entry, { onProgress }) => {
-    const verdict = { id: entry.id, rtoMs: null };
+    const verdict = { id: entry.id, rtoMs: null, verifiedRevision: null };
     try {
       return { ...verdict, sound: true, sentence: await describe(entry, onProgress) };
     } catch (problem) {
@@ -218,17 +220,25 @@ function restoreTestCheck(
       located.set(minor, binaries);
       try {
         const deps = { snapshots, workDir, clock: systemClock, binaries, signal, ...progress };
-        const { outcome, sentence, rtoMs } = reportedRestoreTest(
-          entry.id,
-          await restoreTestEntry(entry, deps),
-        );
+        const {
+          outcome,
+          sentence,
+          rtoMs,
+          verifiedRevision = null,
+        } = reportedRestoreTest(entry.id, await restoreTestEntry(entry, deps));
         const sound = outcome === 'inconclusive' ? null : outcome === 'proven';
-        return { id: entry.id, sound, sentence, rtoMs };
+        return { id: entry.id, sound, sentence, rtoMs, verifiedRevision };
       } catch (problem) {
         // Continue, because the other snapshots can still be tested.
         if (!(problem instanceof E2dError) || problem.code !== 'E2D_SNAPSHOT_NEWER') throw problem;
         const message = `Not restore-tested: ${problem.message}`;
-        return { id: entry.id, sound: null, sentence: message, rtoMs: null };
+        return {
+          id: entry.id,
+          sound: null,
+          sentence: message,
+          rtoMs: null,
+          verifiedRevision: null,
+        };
       }
     });
 }

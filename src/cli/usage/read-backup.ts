@@ -44,6 +44,7 @@ export function readBackupPoint<T>(
         let isRebuilt = false;
         const { warnings } = await fetchPlan(plan, {
           ...{ to: path, workDir: dirname(path), isScratch: true, snapshots, backup, signal },
+          skipsVerification: true,
           binaries: () => locateEtcdFor(invocation, signal, etcdMinorOf(entry)),
           onProgress: (doneBytes) =>
             progress.show({ what: 'Fetching', doneBytes, totalBytes: entry.storedBytes }),

@@ -15,6 +15,7 @@ import { E2dError } from '../../base/errors/e2d-error.ts';
 import { type Query, runWithPlan } from '../backup/change-log/follow-plan.ts';
 import { nameOfPlan, nameOfPoint, parseRestoreRequest } from '../backup/change-log/point-names.ts';
 import { BrokenChangeLogError } from '../backup/change-log/segments/change-log-errors.ts';
+import { DigestError } from '../backup/digests/digest-error.ts';
 import {
   anyEtcdVersion,
   type BackupReader,
@@ -65,7 +66,8 @@ export async function chooseFromListing(
   } catch (error) {
     if (!(error instanceof E2dError) || !isBackupDamage(error.code)) throw error;
     // A cluster that serves loses nothing, and an automatic restore already names the best point.
-    const isAnswered = restoreRequest === null && error.restorePoints.length > 0;
+    const isAnswered =
+      (restoreRequest === null || error instanceof DigestError) && error.restorePoints.length > 0;
     if (restoreRequest?.kind === 'goBack' || isAnswered) throw error;
     // The advice must not hide the error if the backup store fails too.
     throw await withBestPoint(error, restoreRequest, deps).catch(() => error);

@@ -29,9 +29,10 @@ export async function fetchIntoStaging(
   const to = join(workDir, 'fetched');
   const binaries = () => staging.binaries(signal);
   const request = { to, isScratch: true, signal, snapshots, backup, binaries, workDir };
-  const { sha256, warnings } = await staging.withProgress(plan.entry.storedBytes, (progress) =>
-    fetchPlan(plan, { ...request, ...progress }),
+  const { sha256, warnings, verifiedRevision } = await staging.withProgress(
+    plan.entry.storedBytes,
+    (progress) => fetchPlan(plan, { ...request, ...progress }),
   );
-  await staging.keep(to, sha256, { name, warnings });
+  await staging.keep(to, sha256, { name, warnings, verifiedRevision });
   return { sha256, warnings };
 }

@@ -1,17 +1,23 @@
 import { createHash } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import type {
-  LiveHash,
   StoredRevision,
   WriteTimeRange,
 } from '../../../machines/backup/change-log-segments.ts';
 import type { ChangeRange, RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
+import { InvalidDatabase } from '../../adapters/etcd/data-dir/bolt-tree.ts';
 import { readDatabaseEnd } from '../../adapters/etcd/data-dir/database-end.ts';
+import { corruptError } from '../../base/errors/format-errors.ts';
 import { SnapshotTooNewError } from '../backup/change-log/follow-plan.ts';
+import { DamagedSegmentError } from '../backup/change-log/segments/change-log-errors.ts';
+import { DigestError } from '../backup/digests/digest-error.ts';
+import { digestsOfFile } from '../backup/digests/scan-database.ts';
+import type { UnpackedSnapshot } from '../backup/formats/unpack-snapshot.ts';
 import type { BackupReader } from '../backup/listing/backup-reader.ts';
 import type { OpenSnapshots } from '../backup/open-snapshots.ts';
 import { type FetchRequest, fetchSnapshot } from '../backup/snapshots/fetch-snapshot.ts';
+import { type DigestCheck, digestCheckFor } from './digest-check.ts';
 import { replayChanges } from './offline/replay-changes.ts';
 import { refuseNewerSnapshot } from './refuse-newer.ts';
 
@@ -32,8 +38,8 @@ export interface FetchPlanRequest extends FetchRequest {
   readonly onReplay?: (progress: ReplayProgress) => void;
   /** Called while the file holds only the snapshot. */
   readonly onSnapshot?: () => Promise<void>;
-  /** True to keep the key history that the last hash of the live cluster covers. */
-  readonly isForRestoreTest?: boolean;
+  /** Only for a database that is merely analyzed, or on an operator's explicit request. */
+  readonly skipsVerification?: boolean;
   /** The bytes to leave free for others who write to the same disk. */
   readonly reserveBytes?: number;
 }
@@ -43,8 +49,8 @@ export type RestoreProgressCallbacks = Required<Pick<FetchPlanRequest, 'onProgre
 export interface FetchedPlan {
   /** When the last replayed change was written; null if none was replayed. */
   readonly seen: WriteTimeRange | null;
-  /** The last hash of all keys that the live cluster reported in the replayed changes. */
-  readonly liveHash: LiveHash | null;
+  /** S35: the revision at which the keys matched etcd's digest. Null if there was none. */
+  readonly verifiedRevision: number | null;
   /** The snapshot's hash, combined with that of the changes. Every node gets the same. */
   readonly sha256: string;
   /** True if the file ends with etcd's own SHA-256. */
@@ -52,7 +58,10 @@ export interface FetchedPlan {
   readonly warnings: readonly string[];
 }
 
-/** Writes the database that a plan describes to a file. Only that and the work directory change. */
+/**
+ * Writes the database that a plan describes to a file, and verifies it (S35). Only that file and
+ * the work directory change. After a failure, the file must not be used.
+ */
 export async function fetchPlan(
   plan: RestorePlan,
   request: FetchPlanRequest,
@@ -61,53 +70,88 @@ export async function fetchPlan(
   const binaries = ranges.length === 0 ? null : await request.binaries();
   if (binaries !== null) refuseNewerSnapshot(entry, binaries);
   await rm(request.to, { force: true });
-  const { contentSha256, hasTrailer } = await fetchSnapshot(entry, request.snapshots, request);
+  const unpacked = await fetchSnapshot(entry, request.snapshots, request);
+  const { contentSha256, hasTrailer } = unpacked;
   await request.onSnapshot?.();
-  const snapshotOnly = {
-    seen: null,
-    liveHash: null,
-    sha256: contentSha256,
-    hasTrailer,
-    warnings: [],
-  };
-  if (revision === null || (binaries === null && !isPinned)) return snapshotOnly;
-  const { revision: fileRevision } = await readDatabaseEnd(request.to);
-  if (isPinned && fileRevision > revision) throw new SnapshotTooNewError(fileRevision);
-  if (binaries === null || fileRevision >= revision) return snapshotOnly;
+  const snapshotOnly = { seen: null, sha256: contentSha256, hasTrailer, warnings: [] };
+  if (!request.skipsVerification) refuseRemovedDigests(plan, unpacked);
+  const hasDigests = entry.kind === 'e2d' && entry.record.digests !== undefined;
+  if (!hasDigests && binaries === null && !isPinned)
+    return { ...snapshotOnly, verifiedRevision: null };
+  const { revision: fileRevision } = await readDatabaseEnd(request.to).catch(throwAsDamage);
+  if (isPinned && fileRevision > (revision ?? Infinity))
+    throw new SnapshotTooNewError(fileRevision);
+  const check = request.skipsVerification ? null : await checkFor(plan, request, fileRevision);
+  const verifiedRevision = check?.revision ?? null;
+  const scan = (from: number) =>
+    digestsOfFile(request.to, { from, signal: request.signal }).catch(throwAsDamage);
+  const afterReplay = verifiedRevision === fileRevision ? null : check;
+  if (afterReplay === null) await check?.compare(scan);
+  if (binaries === null || revision === null || fileRevision >= revision)
+    return { ...snapshotOnly, verifiedRevision };
   const onRevision = (reached: number) =>
     request.onReplay?.({ done: reached - fileRevision, total: revision - fileRevision });
   onRevision(fileRevision);
-  const replayRequest = { ...request, hasTrailer, onRevision };
+  const keepFrom = afterReplay?.revision ?? Infinity;
+  const replayRequest = { ...request, hasTrailer, onRevision, keepFrom };
   const { digest, ...replayed } = await replay(ranges, replayRequest, binaries);
+  await afterReplay?.compare(scan);
   const sha256 = createHash('sha256')
     .update(`${contentSha256} ${revision} ${digest}`)
     .digest('hex');
-  return { ...replayed, sha256, hasTrailer: false };
+  return { ...replayed, sha256, hasTrailer: false, verifiedRevision };
+}
+
+/** A record that names another key, or none, could hold digests that anyone has written. */
+function refuseRemovedDigests(
+  plan: RestorePlan,
+  { hasDigests, encryptionKeyId }: UnpackedSnapshot,
+) {
+  if (!hasDigests || plan.entry.kind !== 'e2d') return;
+  const { record } = plan.entry;
+  if (record.digests !== undefined && record.encryptionKeyId === encryptionKeyId) return;
+  const what = "the snapshot's encrypted digests were removed from its e2d.json";
+  throw new DigestError({ plan, what, lastGoodRevision: null });
+}
+
+async function checkFor(
+  plan: RestorePlan,
+  { backup, signal }: FetchPlanRequest,
+  fileRevision: number,
+): Promise<DigestCheck | null> {
+  try {
+    return await digestCheckFor(plan, backup, fileRevision);
+  } catch (error) {
+    signal.throwIfAborted();
+    // S28: the search starts at the end, but the advice depends on the first damaged segment.
+    if (error instanceof DamagedSegmentError)
+      for await (const _ of backup.runsOfChanges(plan.ranges)) signal.throwIfAborted();
+    throw error;
+  }
+}
+
+function throwAsDamage(error: unknown): never {
+  throw error instanceof InvalidDatabase ? corruptError(error.message, error) : error;
 }
 
 async function replay(
   ranges: readonly ChangeRange[],
   request: FetchPlanRequest & {
     readonly hasTrailer: boolean;
+    /** The revision that must stay readable. */
+    readonly keepFrom: number;
     readonly onRevision: (revision: number) => void;
   },
   binaries: EtcdBinaries,
 ) {
-  const { to: file, backup, workDir, signal, isForRestoreTest = false } = request;
+  const { to: file, backup, workDir, signal, keepFrom } = request;
   const digests = new Map<ChangeRange, string>();
   const warnings: string[] = [];
-  const last: { seen: WriteTimeRange | null; liveHash: LiveHash | null } = {
-    seen: null,
-    liveHash: null,
-  };
-  const firstRevision = ranges[0]?.first ?? 0;
+  const last: { seen: WriteTimeRange | null } = { seen: null };
   async function* changes(): AsyncGenerator<readonly StoredRevision[]> {
     const onDigest = (range: ChangeRange, digest: string) => digests.set(range, digest);
     for await (const run of backup.runsOfChanges(ranges, { onDigest })) {
-      for (const { seen, liveHash } of run) {
-        last.seen = seen;
-        if (liveHash && liveHash.revision >= firstRevision) last.liveHash = liveHash;
-      }
+      last.seen = run.at(-1)?.seen ?? last.seen;
       yield run;
     }
   }
@@ -119,7 +163,7 @@ async function replay(
     signal,
     reserveBytes: request.reserveBytes ?? 0,
     // Otherwise the database would grow by a day of changes, and might exceed etcd's quota.
-    forgetBefore: () => (isForRestoreTest ? (last.liveHash?.compactRevision ?? 0) : Infinity),
+    forgetBefore: () => keepFrom,
     // The download has already checked the SHA-256 at the end of the database.
     integrity: request.hasTrailer ? 'known' : 'pages',
     onWarning: (message) => warnings.push(message),

@@ -66,6 +66,7 @@ export interface FetchedRestore {
   readonly facts: SnapshotFacts;
   /** When the last change after the snapshot was made, or null if there are no changes. */
   readonly changesUpTo: WriteTimeRange | null;
+  readonly verifiedRevision: number | null;
   readonly warnings: readonly string[];
   /** The snapshots in the backup store. Empty when restoring from a file. */
   readonly entries: readonly SnapshotEntry[];
@@ -205,7 +206,7 @@ export class ManualRestore {
    * changes nothing. After that, "e2d run" finishes the restore.
    */
   async carryOut(
-    { pinned, from, facts, entries, warnings }: FetchedRestore,
+    { pinned, from, facts, entries, warnings, verifiedRevision }: FetchedRestore,
     target: {
       readonly token: string;
       readonly name: string;
@@ -230,6 +231,7 @@ export class ManualRestore {
       writtenAt: now(),
       node: name,
       source: { name: facts.id, revision: facts.revision, lineage: facts.lineage },
+      verifiedRevision,
       before: { lineage: identity?.lineage ?? null, clusterId: owner?.clusterId ?? null },
       after: { lineage: plan.id, clusterId: null, revision: null },
       leftBehind: this.leftBehind(facts),

@@ -171,6 +171,7 @@ async function install(
     node: identity.name,
     nodeId: identity.nodeId,
     clusterId: data.kind === 'readable' ? (data.member?.clusterId ?? null) : null,
+    verifiedRevision: await staging.verifiedRevisionOf(plan),
     secured: snapshots?.secured ?? null,
     ...(plan.snapshot?.replaces !== undefined && (await revisionsIn(config.dataDir))),
   };

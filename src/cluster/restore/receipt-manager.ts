@@ -26,6 +26,7 @@ export interface Installed {
   /** The latest snapshot that this node took before a disruptive change. */
   readonly secured: TakenSnapshot | null;
   readonly movedTo: string | null;
+  readonly verifiedRevision: number | null;
   /** The last revision in the database that is moved aside, if it can be read. */
   readonly lastRevision?: number | undefined;
   /** The same with the writes that only its WAL has, if both can be read. */
@@ -77,6 +78,7 @@ export class ReceiptManager {
       writtenAt: this.#now(),
       node,
       source: { name: isOwnData(id) ? `data of ${node}` : id, revision, lineage: null },
+      verifiedRevision: data.verifiedRevision,
       before: { lineage: replaces ?? null, clusterId },
       after: { lineage, clusterId: null, revision: null },
       leftBehind: discarded && {

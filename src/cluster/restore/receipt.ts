@@ -19,6 +19,8 @@ const receiptSchema = z.object({
   node: z.string(),
   /** A snapshot's id, or `data of <node>`. The first release wrote no lineage here. */
   source: z.object({ name: z.string(), revision: count, lineage: text.default(null) }),
+  /** S35: where the restored keys matched etcd's digest. Null or absent if they are unverified. */
+  verifiedRevision: count.exactOptional(),
   before: z.object({ lineage: text, clusterId: text }),
   /** The restored cluster. Its id and revision are known once it runs. */
   after: z.object({ lineage: z.string(), clusterId: text, revision: count }),

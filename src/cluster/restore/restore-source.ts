@@ -50,6 +50,7 @@ interface FetchedSource {
   readonly source: ManualRestoreSource;
   readonly sha256: string;
   readonly changesUpTo: WriteTimeRange | null;
+  readonly verifiedRevision: number | null;
   readonly warnings: readonly string[];
 }
 
@@ -74,7 +75,7 @@ export async function fetchRestoreSource(
   const scratch = { ...request, isScratch: true };
   if (source.kind === 'file' && source.isMember) {
     const sha256 = await fetchMember(source.path, request);
-    return { source, sha256, changesUpTo: null, warnings: [] };
+    return { source, sha256, changesUpTo: null, verifiedRevision: null, warnings: [] };
   }
   if (source.kind === 'file') {
     // The original e2d overwrote longer snapshots with shorter ones without truncating the file.
@@ -86,7 +87,7 @@ export async function fetchRestoreSource(
     };
     const content = createReadStream(source.path, { highWaterMark: 2 ** 20 });
     const { contentSha256: sha256 } = await unpackSnapshot(content, options);
-    return { source, sha256, changesUpTo: null, warnings: [] };
+    return { source, sha256, changesUpTo: null, verifiedRevision: null, warnings: [] };
   }
   const { snapshots, backup, query } = source;
   return runWithPlan(backup, query, async (plan) => {
@@ -98,6 +99,7 @@ export async function fetchRestoreSource(
       source: { ...source, plan },
       sha256: fetched.sha256,
       changesUpTo: fetched.seen,
+      verifiedRevision: fetched.verifiedRevision,
       warnings,
     };
   });

@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { LiveHash } from '../../../machines/backup/change-log-segments.ts';
 import { defectOf, needsNewerEtcd } from '../../../machines/backup/defects.ts';
+import { snapshotOnlyPlan } from '../../../machines/backup/planner/latest.ts';
 import type { ChangeRange } from '../../../machines/backup/planner/types.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
@@ -18,6 +18,7 @@ import { textOf } from '../../base/errors/e2d-error.ts';
 import { isEnvironmentError } from '../../base/errors/environment-error.ts';
 import { BrokenChangeLogError } from '../backup/change-log/segments/change-log-errors.ts';
 import { estimateUnpackedBytes } from '../backup/change-log/unpacked-size.ts';
+import { DigestError } from '../backup/digests/digest-error.ts';
 import { BackupReader } from '../backup/listing/backup-reader.ts';
 import { restoreTestKey } from '../backup/listing/layout.ts';
 import { toStoredRestoreTest } from '../backup/listing/snapshot-record.ts';
@@ -27,7 +28,6 @@ import {
   replaySpaceBytes,
   requireDiskSpace,
 } from '../backup/snapshots/disk-space.ts';
-import { fetchSnapshot } from '../backup/snapshots/fetch-snapshot.ts';
 import {
   type FetchPlanRequest,
   fetchPlan,
@@ -149,22 +149,33 @@ async function attempt(
     await rm(file, { force: true });
     const progress = { ...(onProgress && { onProgress }), ...(onReplay && { onReplay }) };
     const request = { to: file, signal, ...progress };
-    const fetch = () => fetchFor(entry, { ...request, snapshots, workDir, binaries, clock });
+    const backup = await BackupReader.open(snapshots, { signal });
+    const fetch = () =>
+      fetchFor(entry, { ...request, backup, snapshots, workDir, binaries, clock });
     const fetched = await retryOnCorruptDownload(fetch, { signal });
-    const { hasTrailer, hashKv, problem, measured, checkMs = 0 } = fetched;
+    const { hasTrailer, verifiedRevision, problem, measured, checkMs = 0 } = fetched;
     const fetchedMs = clock.nowMs() - startedMs - checkMs;
-    const restoreTest = { file, hasTrailer, hashKv, binaries, workDir, signal, clock };
+    const restoreTest = { file, hasTrailer, verifiedRevision, binaries, workDir, signal, clock };
     const { outcome, sentence, keys, revision, servingMs } = await testRestore(restoreTest);
     const rtoMs = servingMs === null ? null : Math.round(fetchedMs + servingMs);
     const changes = problem === null ? {} : { withoutChanges: problem };
     const timing = { rtoMs, ...(measured && rtoMs !== null && { measured }) };
-    // A wrong hash is final and fails the snapshot too, because a restore would not notice it.
     const isFinal = servingMs !== null || problem !== null;
-    return { found: { outcome, sentence, keys, revision, ...timing, ...changes }, isFinal };
+    const verified = { verifiedRevision: outcome === 'proven' ? verifiedRevision : null };
+    return {
+      found: { outcome, sentence, keys, revision, ...verified, ...timing, ...changes },
+      isFinal,
+    };
   } catch (problem) {
     signal.throwIfAborted();
     if (isEnvironmentError(problem)) throw problem;
-    const emptyResult = { keys: null, revision: null, rtoMs: null };
+    const emptyResult = { keys: null, revision: null, verifiedRevision: null, rtoMs: null };
+    // S35: this is reported as a failure, but must not mark the snapshot as damaged. An automatic
+    // restore would then drop its writes without asking, and they could not even be exported.
+    if (problem instanceof DigestError) {
+      const texts = { sentence: 'It failed verification too.', withoutChanges: problem.message };
+      return { found: { outcome: 'inconclusive', ...texts, ...emptyResult }, isFinal: true };
+    }
     if (isCorruptionError(problem)) {
       return {
         found: { outcome: 'failed', sentence: problem.message, ...emptyResult },
@@ -184,22 +195,16 @@ async function fetchSnapshotOnly(
   entry: SnapshotEntry,
   request: RestoreTestFetchRequest,
 ): Promise<RestoreTestInput> {
-  const { hasTrailer } = await fetchSnapshot(entry, request.snapshots, request);
-  return { hasTrailer, hashKv: recordedHashOf(entry), problem: null };
+  const binaries = async () => request.binaries;
+  return { ...(await fetchPlan(snapshotOnlyPlan(entry), { ...request, binaries })), problem: null };
 }
 
-function recordedHashOf(entry: SnapshotEntry): LiveHash | null {
-  const record = entry.kind === 'e2d' ? entry.record : null;
-  return record?.hashKv ? { ...record.hashKv, etcdVersion: record.etcdVersion } : null;
-}
-
-type RestoreTestFetchRequest = Omit<FetchPlanRequest, 'backup' | 'binaries'> &
+type RestoreTestFetchRequest = Omit<FetchPlanRequest, 'binaries'> &
   Pick<RestoreTestDeps, 'binaries' | 'clock'>;
 
 interface RestoreTestInput extends Pick<RestoreTestRecord, 'measured'> {
   readonly hasTrailer: boolean;
-  /** The latest hash of the live keys that was recorded. */
-  readonly hashKv: LiveHash | null;
+  readonly verifiedRevision: number | null;
   /** Why the changes after the snapshot could not be included, or null if they were. */
   readonly problem: string | null;
   /** The time spent on checks that a real restore does not make. */
@@ -212,16 +217,13 @@ async function fetchForRestoreTest(
   request: RestoreTestFetchRequest,
 ): Promise<RestoreTestInput> {
   if (entry.kind !== 'e2d') return fetchSnapshotOnly(entry, request);
-  const backup = await BackupReader.open(request.snapshots, request);
+  const { backup, clock } = request;
   const { plan, problem } = await planRestoreTest(entry, backup);
   const binaries = async () => request.binaries;
-  const { clock } = request;
   let replayStartMs: number | undefined;
   const planRequest = {
     ...request,
-    backup,
     binaries,
-    isForRestoreTest: true,
     onReplay: (progress: ReplayProgress) => {
       replayStartMs ??= clock.nowMs();
       request.onReplay?.(progress);
@@ -229,7 +231,7 @@ async function fetchForRestoreTest(
     reserveBytes: reserveBytesFor(entry),
   };
   try {
-    const { hasTrailer, liveHash } = await fetchPlan(plan, planRequest);
+    const { hasTrailer, verifiedRevision } = await fetchPlan(plan, planRequest);
     const endMs = clock.nowMs();
     const replayed = replayStartMs === undefined ? [] : plan.ranges;
     // Every reader falls back to the original segments, so they must be intact too.
@@ -237,15 +239,15 @@ async function fetchForRestoreTest(
     const replayMs = Math.round(endMs - (replayStartMs ?? endMs));
     return {
       hasTrailer,
-      hashKv: liveHash ?? recordedHashOf(entry),
+      verifiedRevision,
       problem,
       measured: { ...(await workOf(entry.record, replayed, request)), replayMs },
       checkMs: clock.nowMs() - endMs,
     };
   } catch (error) {
     // A broken change log does not mean that the snapshot is bad.
-    if (!(error instanceof BrokenChangeLogError)) throw error;
-    await rm(request.to, { force: true });
+    const isOfChanges = error instanceof DigestError && error.finding.lastGoodRevision !== null;
+    if (!isOfChanges && !(error instanceof BrokenChangeLogError)) throw error;
     return { ...(await fetchSnapshotOnly(entry, request)), problem: error.message };
   }
 }

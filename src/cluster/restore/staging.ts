@@ -1,4 +1,4 @@
-import { mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { revisionJump } from '../../../machines/backup/stored-lineage.ts';
 import type { BootstrapPlan, PinnedSnapshot } from '../../../machines/facts.ts';
@@ -7,6 +7,7 @@ import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts
 import { moveAside, movedAsideAt, moveIntoPlace } from '../../adapters/etcd/data-dir/move-aside.ts';
 import type { Clock } from '../../base/clock/clock.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { writeFileAtomically } from '../../base/files/atomic-file.ts';
 import { exists } from '../../base/files/exists.ts';
 import { syncDirectory } from '../../base/files/sync-directory.ts';
 import { requireDiskSpace } from '../backup/snapshots/disk-space.ts';
@@ -22,6 +23,9 @@ export interface StagedContent {
   /** What the replay of its changes could not restore exactly. */
   readonly warnings: readonly string[];
 }
+
+/** Kept with the restored data, because another process may install it and write the receipt. */
+const verifiedFile = 'verified-revision';
 
 export interface StagingDeps {
   readonly dataDir: string;
@@ -41,8 +45,8 @@ export interface StagingDeps {
  */
 export class RestoreStaging {
   readonly #deps: StagingDeps;
-  /** The SHA-256 of each content file that this process has added. */
-  readonly #contents = new Set<string>();
+  /** The SHA-256 of each content file that this process has added, and its verified revision. */
+  readonly #contents = new Map<string, number | null>();
   /** The same files, keyed by the name of their source. */
   readonly #bySource = new Map<string, StagedContent>();
   #progress: string | null = null;
@@ -110,10 +114,14 @@ export class RestoreStaging {
   async keep(
     file: string,
     sha256: string,
-    source?: { readonly name: string; readonly warnings: readonly string[] },
+    source?: {
+      readonly name: string;
+      readonly warnings: readonly string[];
+      readonly verifiedRevision: number | null;
+    },
   ): Promise<void> {
     await rename(file, this.#contentPath(sha256));
-    this.#contents.add(sha256);
+    this.#contents.set(sha256, source?.verifiedRevision ?? null);
     if (source !== undefined)
       this.#bySource.set(source.name, { sha256, warnings: source.warnings });
   }
@@ -172,6 +180,8 @@ export class RestoreStaging {
       signal,
     });
     await verifyRestoredDataDir(partialDir);
+    const verified = this.#contents.get(sha256);
+    if (verified) await writeFileAtomically(join(partialDir, verifiedFile), `${verified}\n`);
     await rename(partialDir, staged);
     await syncDirectory(this.directory);
     await this.#removeContent(sha256);
@@ -179,6 +189,12 @@ export class RestoreStaging {
 
   hasStaged(plan: BootstrapPlan): Promise<boolean> {
     return exists(join(this.#stagedPath(plan), 'member'));
+  }
+
+  /** S35: returns the revision at which the staged data matched etcd's digest, or null. */
+  async verifiedRevisionOf(plan: BootstrapPlan): Promise<number | null> {
+    const text = await readFile(join(this.#stagedPath(plan), verifiedFile), 'utf8').catch(() => '');
+    return /^\d+\n$/.test(text) ? Number(text) : null;
   }
 
   /** S3: moves the current data aside, and installs the staged data in its place. */
@@ -230,10 +246,10 @@ export class RestoreStaging {
    * this process's content files, keeps only `sha256`, or all of them if it is omitted.
    */
   async removeAllExcept(keep: readonly (BootstrapPlan | null)[], sha256?: string): Promise<void> {
-    for (const known of this.#contents) {
+    for (const known of this.#contents.keys()) {
       if (sha256 !== undefined && known !== sha256) this.#contents.delete(known);
     }
-    const contents = [...this.#contents].map((known) => this.#contentPath(known));
+    const contents = [...this.#contents.keys()].map((known) => this.#contentPath(known));
     const staged = keep.flatMap((plan) => (plan === null ? [] : [this.#stagedPath(plan)]));
     for (const name of await readdir(this.directory).catch(() => [] as string[])) {
       const path = join(this.directory, name);

@@ -127,8 +127,10 @@ function restoreWait(snapshot: NodeSnapshot): WaitReport | null {
 
 const replaceFiles = 'Put the missing or damaged files back into the backup store.';
 
-/** S24: these errors show no damage. */
+/** S24: these errors show no missing or unreadable file. */
 const repairsByCode: Readonly<Record<string, string>> = {
+  E2D_SNAPSHOT_DIGEST:
+    'If files in the backup store were changed, put the originals back. To get the data unverified, export it with "e2d snapshot get --skip-verification".',
   E2D_SNAPSHOT_KEY: 'Restart e2d with the missing key in --snapshot-decryption-key-file.',
   E2D_SNAPSHOT_NEWER: 'Use the etcd version that wrote the snapshot, or a newer one.',
 };

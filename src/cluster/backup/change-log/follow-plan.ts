@@ -6,6 +6,9 @@ import type {
 } from '../../../../machines/backup/planner/types.ts';
 import { largest } from '../../../../machines/largest.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
+import { isEnvironmentError } from '../../../base/errors/environment-error.ts';
+import { DigestError } from '../digests/digest-error.ts';
+import { findDigestOfChanges } from '../digests/plan-digests.ts';
 import type { BackupReader, RestoreRequester } from '../listing/backup-reader.ts';
 import { nameOfPoint } from './point-names.ts';
 import { BrokenChangeLogError, DamagedSegmentError } from './segments/change-log-errors.ts';
@@ -54,6 +57,7 @@ export class SnapshotTooNewError extends E2dError {
 
 function rulesOutSnapshot(error: unknown): error is E2dError {
   if (error instanceof SnapshotTooNewError) return true;
+  if (error instanceof DigestError) return error.finding.lastGoodRevision === null;
   return error instanceof E2dError && unusableCodes.has(error.code);
 }
 
@@ -68,26 +72,54 @@ export async function runWithPlan<T>(
 ): Promise<T> {
   const unusable = new Map<string, string>();
   const brokenSegments = new Set<string>();
+  let { seeker } = query;
   let failure: E2dError | undefined;
   for (;;) {
-    const plan = await backup.plan(query.request, { ...query.seeker, unusable, brokenSegments });
+    const plan = await backup.plan(query.request, { ...seeker, unusable, brokenSegments });
     if (plan.kind === 'refusal') throw finalError(plan, query, failure);
+    await refuseDoubtfulEnd(plan, backup, query);
     try {
       return await work(plan);
     } catch (error) {
       if (rulesOutSnapshot(error) && !(error instanceof SnapshotTooNewError))
         query.revealed?.unusable.set(plan.entry.id, error.message);
-      if (query.request.kind === 'snapshot') throw error;
-      if (error instanceof BrokenChangeLogError) {
-        const key = segmentAfter(error.lastGoodRevision, plan);
-        if (key === undefined) throw error;
+      if (query.request.kind === 'snapshot' || !(error instanceof E2dError)) throw error;
+      if (rulesOutSnapshot(error)) unusable.set(plan.entry.id, error.message);
+      else {
+        const key = segmentAfter(lastGoodRevisionOf(error), plan);
+        if (key === undefined || brokenSegments.has(key)) throw error;
         brokenSegments.add(key);
         query.revealed?.brokenSegments.add(key);
-      } else if (rulesOutSnapshot(error)) unusable.set(plan.entry.id, error.message);
-      else throw error;
+      }
+      // S35: this data can still be read, so only an operator may give up its writes.
+      if (error instanceof DigestError) seeker = { ...seeker, mayFallBack: false };
       failure = error;
     }
   }
+}
+
+function lastGoodRevisionOf(error: unknown): number {
+  if (error instanceof BrokenChangeLogError) return error.lastGoodRevision;
+  return (error instanceof DigestError ? error.finding.lastGoodRevision : null) ?? Infinity;
+}
+
+/**
+ * S35: the planner learns of doubtful changes from a record that anyone can delete. Their segments
+ * say so too, inside the encryption.
+ */
+async function refuseDoubtfulEnd(plan: RestorePlan, backup: BackupReader, query: Query) {
+  const { entry, revision } = plan;
+  if (query.request.kind !== 'latest' || query.isReadOnly) return;
+  if (entry.kind !== 'e2d' || revision === null) return;
+  const found = await findDigestOfChanges(plan, backup.proofs).catch((error: unknown) => {
+    // The restore meets the same damage, and can then look for another plan.
+    if (isEnvironmentError(error)) throw error;
+  });
+  if (!found?.isDoubtful) return;
+  const verified = found.newest?.revision ?? entry.record.revision;
+  const message = `Cannot restore the latest revision (${revision}): the changes after revision ${verified} are unverified, and may belong to another history.`;
+  const nearest = [verified, revision].map((one) => ({ entry, revision: one }));
+  throw refusalToError({ kind: 'refusal', reason: 'gap', message, nearest }, query);
 }
 
 /**
@@ -95,6 +127,13 @@ export async function runWithPlan<T>(
  * which point to restore instead. A failed replay already names its own revision.
  */
 function finalError(refusal: Refusal, query: Query, failure: E2dError | undefined): E2dError {
+  if (failure instanceof DigestError) {
+    const { finding, restorePoints } = failure;
+    const earlier = refusal.nearest.find(
+      ({ revision }) => revision <= (finding.plan.revision ?? 0),
+    );
+    return new DigestError(finding, restorePoints[0] ?? (earlier && nameOfPoint(earlier)));
+  }
   if (!(failure instanceof BrokenChangeLogError)) return refusalToError(refusal, query, failure);
   if (!(failure instanceof DamagedSegmentError) || refusal.nearest.length === 0) return failure;
   const safe = lastReachable(failure, refusal, query.request);

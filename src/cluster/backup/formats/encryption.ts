@@ -18,6 +18,16 @@ export const maxOverheadBytes: number =
   encryptionMagic.length + maxVarintBytes + ivBytes + tagBytes;
 const previewBytes = 64;
 
+const digestsMark = Buffer.from('e2dD');
+
+/**
+ * S35: returns an IV which says that a snapshot's record has digests, so that their removal shows.
+ * A changed IV fails the authentication, and earlier releases accept any IV.
+ */
+export function markedIv(): Uint8Array {
+  return Buffer.concat([randomBytes(ivBytes - digestsMark.length), digestsMark]);
+}
+
 export interface EncryptOptions {
   readonly key: SnapshotKey;
   /** The number of bytes in `chunks`, which is written before them. */
@@ -57,6 +67,8 @@ export interface DecryptOptions {
    * bytes are not authenticated, so use them only to choose the key.
    */
   pickKey(plainBytes: number, preview: (key: SnapshotKey) => Uint8Array): SnapshotKey;
+  /** Called if the IV came from `markedIv`. */
+  readonly onMark?: () => void;
   readonly maxPlainBytes: number;
   readonly trailing?: TrailingBytes;
 }
@@ -67,12 +79,13 @@ export interface DecryptOptions {
  */
 export async function* decrypt(
   chunks: AsyncIterable<Uint8Array>,
-  { pickKey, maxPlainBytes, trailing = 'refuse' }: DecryptOptions,
+  { pickKey, onMark, maxPlainBytes, trailing = 'refuse' }: DecryptOptions,
 ): AsyncGenerator<Uint8Array> {
   const reader = new ChunkReader(chunks);
   try {
     const plainBytes = await readHeader(reader, maxPlainBytes);
     const iv = await reader.exactly(ivBytes, 'its initialization vector');
+    if (digestsMark.equals(iv.subarray(-digestsMark.length))) onMark?.();
     const start = await reader.peek(Math.min(previewBytes, plainBytes));
     const key = pickKey(plainBytes, ({ bytes }) =>
       createDecipheriv('aes-256-ctr', bytes, iv).update(start),

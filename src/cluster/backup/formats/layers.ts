@@ -35,6 +35,8 @@ export class Layers {
   readonly #options: LayersOptions;
   /** The key that the snapshot is encrypted with; null until it is found. */
   key: SnapshotKey | null = null;
+  /** True if the encrypted data says that its record has digests. */
+  hasDigests = false;
 
   constructor(options: LayersOptions) {
     this.#options = options;
@@ -53,6 +55,9 @@ export class Layers {
     yield* decrypt(reader.rest(), {
       maxPlainBytes: this.maxContentBytes,
       trailing,
+      onMark: () => {
+        this.hasDigests = true;
+      },
       pickKey: (plainBytes, preview) => {
         if (plainBytes === 0) throw emptySnapshotError();
         this.key = pickKey(this.#options, preview);

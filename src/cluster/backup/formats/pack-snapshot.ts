@@ -1,7 +1,7 @@
 import { corruptError } from '../../../base/errors/format-errors.ts';
 import { ByteCounter } from './byte-counter.ts';
 import { ContentCheck, type ContentSummary } from './content-check.ts';
-import { encrypt } from './encryption.ts';
+import { encrypt, markedIv } from './encryption.ts';
 import { gzip, gzipStored } from './gzip.ts';
 import type { SnapshotKey } from './snapshot-key.ts';
 
@@ -15,6 +15,8 @@ export interface PackOptions {
   readonly key: SnapshotKey | null;
   /** The exact size of the content. Any other size is an error. */
   readonly contentBytes: number;
+  /** S35: marks an encrypted snapshot, so that it is refused if its record lacks digests. */
+  readonly hasDigests?: boolean;
 }
 
 export interface PackSummary extends ContentSummary {
@@ -62,7 +64,11 @@ export function packSnapshot(
 
   async function* stored(): AsyncGenerator<Uint8Array> {
     const plain = checked();
-    const inner = key === null ? plain : encrypt(plain, { key, plainBytes: options.contentBytes });
+    const form = {
+      plainBytes: options.contentBytes,
+      ...(options.hasDigests && { iv: markedIv() }),
+    };
+    const inner = key === null ? plain : encrypt(plain, { key, ...form });
     yield* counter.of(compression === 'gzip' ? gzip(inner) : gzipStored(inner, { blocksPerChunk }));
     if (contentSummary === null) return;
     const encryptionKeyId = key?.id ?? null;

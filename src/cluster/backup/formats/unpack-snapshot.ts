@@ -37,6 +37,8 @@ export interface UnpackedSnapshot extends ContentSummary {
   /** Null if only the content was hashed. */
   readonly storedSha256: string | null;
   readonly encryptionKeyId: string | null;
+  /** Set if the encrypted data says that its record has digests. */
+  readonly hasDigests?: true;
   /** `gzip` when the stored form is smaller than the content. */
   readonly compression: 'gzip' | 'none';
 }
@@ -104,7 +106,12 @@ async function unpackInto(
   if (expected !== undefined) compare(found, expected);
   await checkDatabase(file, found.contentBytes);
   const compression = found.storedBytes < found.contentBytes ? 'gzip' : 'none';
-  return { ...found, compression, encryptionKeyId: layers.key?.id ?? null };
+  return {
+    ...found,
+    compression,
+    encryptionKeyId: layers.key?.id ?? null,
+    ...(layers.hasDigests && { hasDigests: true }),
+  };
 }
 
 type ActualDigests = Pick<UnpackedSnapshot, keyof ExpectedSnapshot>;

@@ -32,6 +32,7 @@ import type { KeyFilter, LookupHints } from '../change-log/segments/key-index.ts
 import { listChangeLogs } from '../change-log/segments/list-change-logs.ts';
 import { readChangeLog } from '../change-log/segments/read-change-log.ts';
 import { RunningHash } from '../change-log/segments/running-hash.ts';
+import { ProofReader } from '../digests/proof-reader.ts';
 import { type KeySelection, latin1Of, matcherOf } from '../key-history/key-selection.ts';
 import { stateDigestOf } from '../key-history/state-digest.ts';
 import type { OpenSnapshots, StoreView } from '../open-snapshots.ts';
@@ -70,6 +71,7 @@ export class BackupReader {
   readonly #store: StoreView | OpenSnapshots;
   readonly #signal: AbortSignal;
   #listing: Listing;
+  #proofs: ProofReader | undefined;
   readonly #logs = new Map<string, StoredChangeLog>();
   /** Every log that was ever listed, so that a plan stays readable after a new listing. */
   readonly #everListed = new Map<string, StoredChangeLog>();
@@ -98,6 +100,12 @@ export class BackupReader {
 
   get listing(): Listing {
     return this.#listing;
+  }
+
+  get proofs(): ProofReader {
+    const source = { objects: this.#objects, keys: this.#store.keys, signal: this.#signal };
+    this.#proofs ??= new ProofReader(source, this.#everListed);
+    return this.#proofs;
   }
 
   get contents(): StoreContents {

@@ -84,6 +84,7 @@ const storedRestoreTestSchema = z.object({
   sentence: z.string(),
   keys: count.nullable(),
   revision: count.nullable(),
+  verifiedRevision: count.nullable().exactOptional(),
   rtoMs: count.nullable(),
   measured: z
     .object({

@@ -61,12 +61,20 @@ export function reportedRestoreTest(
   snapshotId: string,
   restoreTest: RestoreTestRecord,
 ): SnapshotRestoreTest {
-  const { provenAt, rtoMs, measured, withoutChanges } = restoreTest;
+  const { provenAt, rtoMs, measured, withoutChanges, verifiedRevision } = restoreTest;
   const prefix = withoutChanges === undefined ? '' : `${withoutChanges} The snapshot alone: `;
   const message = `${prefix}${restoreTest.sentence}`;
   const outcome = reportedTestOutcome(restoreTest);
   const calibration = measured && outcome !== 'failed' ? { measured } : {};
-  return { snapshotId, outcome, sentence: message, provenAt, rtoMs, ...calibration };
+  return {
+    snapshotId,
+    outcome,
+    sentence: message,
+    provenAt,
+    rtoMs,
+    ...(verifiedRevision !== undefined && { verifiedRevision }),
+    ...calibration,
+  };
 }
 
 /** Returns a warning if the latest restore test failed, or null. */

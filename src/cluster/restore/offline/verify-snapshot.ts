@@ -1,9 +1,7 @@
 import { rm } from 'node:fs/promises';
-import type { LiveHash } from '../../../../machines/backup/change-log-segments.ts';
 import type { RestoreTestRecord } from '../../../../machines/backup/snapshot-record.ts';
 import type { EtcdBinaries } from '../../../adapters/etcd/binaries/etcd-binaries.ts';
-import { toEtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
-import type { HashKv } from '../../backup/snapshots/snapshot-source.ts';
+import { describeVerification } from '../describe-verification.ts';
 import { makeScratchDirectory } from './scratch-directory.ts';
 import { restoreScratch, type ScratchEtcd, startScratchEtcd } from './scratch-etcd.ts';
 import { isCorruptSnapshot } from './tool-failure.ts';
@@ -13,8 +11,8 @@ export interface RestoreTestRequest {
   readonly file: string;
   /** True if the file ends with etcd's 32-byte SHA-256. */
   readonly hasTrailer: boolean;
-  /** The last recorded hash of the live cluster, or null if there is none. */
-  readonly hashKv: LiveHash | null;
+  /** The revision at which the file matched etcd's digest, or null if there is none. */
+  readonly verifiedRevision: number | null;
   readonly binaries: EtcdBinaries;
   /** An existing directory with space for the database. A scratch directory is created in it. */
   readonly workDir: string;
@@ -37,8 +35,8 @@ export interface RestoreTestResult {
 type TestOutcome = Omit<RestoreTestResult, 'tookMs'>;
 
 /**
- * Runs a restore test: restores a snapshot into an isolated scratch etcd, compares its content with
- * the record, and cleans up. Rejects only if the test could not run, which says nothing about the
+ * Runs a restore test: restores a snapshot into an isolated scratch etcd, counts its keys, and
+ * cleans up. Rejects only if the test could not run, which says nothing about the
  * snapshot: `E2D_RESTORE_FAILED`, `E2D_SNAPSHOT_NEWER`, an `EtcdError` or the signal's reason.
  */
 export async function testRestore(request: RestoreTestRequest): Promise<RestoreTestResult> {
@@ -81,56 +79,15 @@ async function inspectRestored(
   request: RestoreTestRequest,
 ): Promise<Omit<TestOutcome, 'servingMs'>> {
   const { revision } = etcd;
-  const compared = await compare(etcd, request);
+  const { verifiedRevision } = request;
+  const isShort = revision < (verifiedRevision ?? 0);
+  const verdict = isShort
+    ? `expected at least revision ${verifiedRevision}`
+    : describeVerification(verifiedRevision, revision);
   const keys = await etcd.countKeys();
   const keysText = keys === null ? 'key count unknown (authentication is enabled)' : `${keys} keys`;
-  const message = `Restored to revision ${revision}, ${keysText}; ${compared.sentence}.`;
-  return { outcome: compared.outcome, sentence: message, keys, revision };
-}
-
-/** `sentence` is the last clause of the message about the snapshot. */
-type Comparison = Pick<RestoreTestResult, 'outcome' | 'sentence'>;
-
-async function compare(etcd: ScratchEtcd, request: RestoreTestRequest): Promise<Comparison> {
-  const { hashKv: recorded, binaries } = request;
-  if (recorded === null)
-    return { outcome: 'proven', sentence: 'no hash was recorded for comparison' };
-  const { revision, hash, compactRevision, etcdVersion } = recorded;
-  if (revision > etcd.revision) {
-    return { outcome: 'failed', sentence: `expected at least revision ${revision}` };
-  }
-  // The hashes match only if both databases are compacted to the same revision.
-  if (compactRevision > 0) await etcd.compact(compactRevision);
-  const found = await hashAt(etcd, revision);
-  if (found === 'compacted' || found.compactRevision !== compactRevision) {
-    const compactedTo =
-      found === 'compacted' ? `beyond ${revision}` : `to ${found.compactRevision}`;
-    return inconclusiveResult(
-      `the data is compacted ${compactedTo}, but the hash was recorded with compaction at ` +
-        `${compactRevision}`,
-    );
-  }
-  const subject = `the hash at revision ${revision}`;
-  if (found.hash === hash) return { outcome: 'proven', sentence: `${subject} matches` };
-  // etcd versions differ in what compaction keeps of deleted keys, so their hashes can differ.
-  return etcdVersion === binaries.version
-    ? { outcome: 'failed', sentence: `${subject} is ${found.hash} instead of the recorded ${hash}` }
-    : inconclusiveResult(
-        `they differ, but so do the etcd versions (${binaries.version} now, ${etcdVersion} then)`,
-      );
-}
-
-function inconclusiveResult(reason: string): Comparison {
-  return { outcome: 'inconclusive', sentence: `the hashes cannot be compared: ${reason}` };
-}
-
-async function hashAt(etcd: ScratchEtcd, revision: number): Promise<HashKv | 'compacted'> {
-  try {
-    return await etcd.hashKv(revision);
-  } catch (error) {
-    if (toEtcdError(error).code === 'compacted') return 'compacted';
-    throw error;
-  }
+  const message = `Restored to revision ${revision}, ${keysText}; ${verdict}.`;
+  return { outcome: isShort ? 'failed' : 'proven', sentence: message, keys, revision };
 }
 
 function failedResult(message: string): TestOutcome {

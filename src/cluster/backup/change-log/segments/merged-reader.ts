@@ -11,7 +11,7 @@ import { chunksOf, type FetchedSegment, type OpenContent, prefetch } from './fet
 import { type KeyFilter, searchIndex } from './key-index.ts';
 import { maxUnpackedBytes, readIndex, readMerged, unpack } from './merged-format.ts';
 import { fileNameOf, isWithin, type MergedObject } from './merged-names.ts';
-import { hashBefore, parseSegment } from './read-segment.ts';
+import { endsOfSegment, hashBefore, parseSegment, type SegmentEnds } from './read-segment.ts';
 import { RunningHash } from './running-hash.ts';
 
 const indexConcurrency = 8;
@@ -120,6 +120,18 @@ export class MergedReader {
       }
       if (missing.length > 0) yield* this.fetch(missing, item.level);
     }
+  }
+
+  /** Reads the header and footer of a segment's copy. Returns null if there is no intact one. */
+  async endsOfCopy(segment: Segment): Promise<SegmentEnds | null> {
+    for (const merged of this.#merged.toReversed()) {
+      if (!merged.hasCopies || !isWithin(merged, segment)) continue;
+      const open = () => this.#objects.read(merged.key, { signal: this.#signal });
+      const copy = (await this.#copiesIn(open)).get(fileNameOf(segment));
+      if (copy !== undefined && (await this.verify({ segment, open, copy }, null, () => true)))
+        return endsOfSegment(segment, chunksOf([unpack(copy, this.#log.key)]), []);
+    }
+    return null;
   }
 
   /** Returns the complete copies by segment name, or none if the object cannot be read. */

@@ -27,18 +27,15 @@ beforeAll(async () => {
 });
 afterAll(() => snapshot.clear());
 
-const recorded = () => ({ ...snapshot.hashKv, etcdVersion: binaries.version });
-
 async function request(overrides: Partial<RestoreTestRequest> = {}): Promise<RestoreTestRequest> {
   workDirs += 1;
   // This path is longer than a socket path may be.
   const workDir = join(snapshot.dir, `work-${workDirs}`, 'deep'.repeat(20), 'deeper'.repeat(10));
   await mkdir(workDir, { recursive: true });
-  const [{ file }, hashKv] = [snapshot, recorded()];
   return {
-    file,
+    file: snapshot.file,
     hasTrailer: true,
-    hashKv,
+    verifiedRevision: snapshot.hashKv.revision,
     binaries,
     workDir,
     signal: neverAborted,
@@ -59,7 +56,7 @@ describe('a restore test', () => {
     const { revision } = snapshot.hashKv;
     expect(result).toMatchObject({
       outcome: 'proven',
-      sentence: `Restored to revision ${revision}, ${keyCount} keys; the hash at revision ${revision} matches.`,
+      sentence: `Restored to revision ${revision}, ${keyCount} keys; verified up to revision ${revision}.`,
       keys: keyCount,
       revision,
     });
@@ -68,44 +65,23 @@ describe('a restore test', () => {
     await expectNothingLeft(testRequest);
   });
 
-  test('fails a snapshot whose hash differs from the recorded one', async () => {
-    const hashKv = { ...recorded(), hash: snapshot.hashKv.hash + 1 };
-    const testRequest = await request({ hashKv });
-    expect(await testRestore(testRequest)).toMatchObject({
-      outcome: 'failed',
-      sentence: expect.stringContaining(
-        `is ${snapshot.hashKv.hash} instead of the recorded ${hashKv.hash}`,
-      ),
-    });
-    await expectNothingLeft(testRequest);
-  });
-
   test('fails a snapshot that does not reach the recorded revision', async () => {
     const revision = snapshot.hashKv.revision + 1;
-    const testRequest = await request({ hashKv: { ...recorded(), revision } });
+    const testRequest = await request({ verifiedRevision: revision });
     expect(await testRestore(testRequest)).toMatchObject({
       outcome: 'failed',
       sentence: expect.stringContaining(`expected at least revision ${revision}`),
     });
   });
 
-  test.each([
-    ['made by another version', { etcdVersion: '3.4.1' }],
-    ['compacted at another revision', { compactRevision: 5 }],
-    ['compacted beyond the recorded revision', { revision: 5, compactRevision: 3 }],
-  ])('is inconclusive with a hash that was %s', async (_, overrides) => {
-    const testRequest = await request({ hashKv: { ...recorded(), ...overrides, hash: 1 } });
-    expect(await testRestore(testRequest)).toMatchObject({
-      outcome: 'inconclusive',
-      sentence: expect.stringContaining('the hashes cannot be compared'),
-      keys: keyCount,
-    });
-  });
-
-  test('only opens the snapshot and counts its keys if no hash was recorded', async () => {
+  test('only opens the snapshot and counts its keys if no digest was recorded', async () => {
     const file = await snapshot.copy('bare', cutTrailer);
-    const testRequest = await request({ file, hasTrailer: false, hashKv: null });
-    expect(await testRestore(testRequest)).toMatchObject({ outcome: 'proven', keys: keyCount });
+    const testRequest = await request({ file, hasTrailer: false, verifiedRevision: null });
+    expect(await testRestore(testRequest)).toMatchObject({
+      outcome: 'proven',
+      keys: keyCount,
+      sentence: expect.stringContaining('; unverified'),
+    });
   });
 
   test('fails a damaged snapshot', async () => {
@@ -141,24 +117,18 @@ describe('a restore test', () => {
     await expectNothingLeft(testRequest);
   });
 
-  test('also checks the keys and hash of a cluster with authentication', async () => {
+  test('also counts the keys of a cluster with authentication', async () => {
     const authSnapshot = await takeSnapshot({ users: true });
     try {
       const testRequest = await request({
         file: authSnapshot.file,
-        hashKv: { ...recorded(), ...authSnapshot.hashKv },
+        verifiedRevision: authSnapshot.hashKv.revision,
       });
       expect(await testRestore(testRequest)).toMatchObject({
         outcome: 'proven',
-        sentence: expect.stringContaining(
-          `the hash at revision ${authSnapshot.hashKv.revision} matches`,
-        ),
         keys: reportsAuthRevision ? keyCount : null,
       });
-      const hashKv = { ...recorded(), ...authSnapshot.hashKv, hash: authSnapshot.hashKv.hash + 1 };
-      const other = await request({ file: authSnapshot.file, hashKv });
-      expect(await testRestore(other)).toMatchObject({ outcome: 'failed' });
-      await expectNothingLeft(other);
+      await expectNothingLeft(testRequest);
     } finally {
       authSnapshot.clear();
     }

@@ -1,0 +1,40 @@
+import type { RestorePlan } from '../../../../machines/backup/planner/types.ts';
+import { restorePointName } from '../../../../machines/backup/snapshot-id.ts';
+import { shellQuote } from '../../../../machines/shell-quote.ts';
+import { E2dError } from '../../../base/errors/e2d-error.ts';
+import { nameOfPlan } from '../change-log/point-names.ts';
+
+interface Finding {
+  readonly plan: RestorePlan;
+  /** A clause that says what is wrong. */
+  readonly what: string;
+  /** The newest revision of the plan that is not affected. Null if its snapshot is. */
+  readonly lastGoodRevision: number | null;
+  readonly cause?: unknown;
+}
+
+/** S35: the data of a plan differs from etcd's digest, or that digest was changed or removed. */
+export class DigestError extends E2dError {
+  readonly finding: Finding;
+
+  /** `point` is the restore point to offer instead. */
+  constructor(finding: Finding, point = lastGoodPointOf(finding)) {
+    const name = nameOfPlan(finding.plan);
+    const instead =
+      point === null ? '' : `To accept the loss of all later writes, use ${point} instead. `;
+    super(`The data of ${name} failed verification: ${finding.what} (S35).`, {
+      code: 'E2D_SNAPSHOT_DIGEST',
+      remedy:
+        `${instead}To get the data unverified, run "e2d snapshot get ${shellQuote(name)} ` +
+        '--skip-verification --output FILE" with the same backup store options. Check it, and ' +
+        'restore it with "e2d snapshot restore FILE".',
+      restorePoints: point === null ? [] : [point],
+      cause: finding.cause,
+    });
+    this.finding = finding;
+  }
+}
+
+function lastGoodPointOf({ plan, lastGoodRevision }: Finding): string | null {
+  return lastGoodRevision === null ? null : restorePointName(plan.entry.id, lastGoodRevision);
+}
