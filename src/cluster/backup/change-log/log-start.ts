@@ -6,7 +6,11 @@ import { readLogEnd, type StoredEnd } from '../digests/stored-end.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Listing } from '../listing/read-catalogue.ts';
 import type { StoreView } from '../open-snapshots.ts';
-import { ChangeLogEndedError, ChangeLogSupersededError } from './change-log-end.ts';
+import {
+  ChangeLogDivergedError,
+  ChangeLogEndedError,
+  ChangeLogSupersededError,
+} from './change-log-end.ts';
 import type { SegmentFiles } from './segment-files.ts';
 import { lineageDirectory, listChangeLog } from './segments/change-log-layout.ts';
 import { listChangeLogs } from './segments/list-change-logs.ts';
@@ -75,8 +79,13 @@ export async function findLogStart(
     throw new ChangeLogSupersededError('a newer snapshot has a change log');
   }
   const log = await listChangeLog(objects, record, { keys, signal });
-  if (log.breaks.some(({ kind }) => kind === 'forked')) {
-    throw new ChangeLogEndedError('the backup store has two different histories', log.end.revision);
+  if (
+    [...log.breaks, ...log.coverage].some(({ kind }) => kind === 'forked' || kind === 'diverged')
+  ) {
+    throw new ChangeLogDivergedError(
+      'the backup store has two different histories',
+      log.end.revision,
+    );
   }
   // Refilling a gap from etcd would leave the later segments looking like another history.
   if (log.breaks.length > 0)

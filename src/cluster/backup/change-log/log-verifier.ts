@@ -36,8 +36,11 @@ export class LogVerifier {
   readonly #arriving = new KeyChanges();
   /** The complete revisions that have arrived during the read. */
   readonly #backlog = new KeyChanges();
+  /** The revision that the backlog follows. Null if no read is under way. */
+  #backlogAfter: number | null = null;
   #end: StoredEnd;
   #run: EtcdRun | null = null;
+  #isConnected = false;
   /** Null until this connection has been compared. */
   #result: ComparisonResult | null = null;
   /** The end of the first segment that this etcd process supplied without a comparison. */
@@ -56,7 +59,8 @@ export class LogVerifier {
 
   /** Null until this connection has been compared. */
   get verifiedRevision(): number | null {
-    return this.#result?.verdict === 'same' ? this.#end.verified.revision : null;
+    const isVerified = this.#isConnected && this.#result?.verdict === 'same';
+    return isVerified ? this.#end.verified.revision : null;
   }
 
   /** True if the log cannot be of another history than the etcd process that answers now. */
@@ -70,32 +74,35 @@ export class LogVerifier {
 
   /** Forgets what is known about the previous connection. */
   reset(): void {
-    this.#result = null;
+    [this.#result, this.#isConnected] = [null, true];
     this.#arriving.clear();
-    this.#backlog.clear();
   }
 
   noteBrokenConnection(): void {
     this.#deps.reader.forget();
+    [this.#isConnected, this.#backlogAfter] = [false, null];
   }
 
   /** Compares a new connection with the end of the log. Retries until `signal` aborts. */
   async compare(signal: AbortSignal): Promise<ComparisonResult> {
     const { reader, endpoint, clock, onProblem } = this.#deps;
     const run = reader.runOf(endpoint);
-    if (run === null || run.id !== this.#run?.id) this.#firstUnverified = null;
+    if (run === null || run.id !== this.#run?.id)
+      [this.#firstUnverified, this.#backlogAfter] = [null, null];
     this.#run = run;
+    if (this.#backlogAfter === null) this.#backlog.clear();
+    this.#backlogAfter ??= this.#end.point.revision;
     const end = await this.#withSnapshotDigest(this.#end, signal);
-    let upTo = end.point.revision;
     for (let retryMs = firstRetryMs; ; retryMs = Math.min(2 * retryMs, longestRetryMs)) {
       try {
-        return await compareWithEnd(end, { ...this.#deps, signal }, upTo);
+        const received = { after: this.#backlogAfter, changes: this.#backlog };
+        return await compareWithEnd(end, { ...this.#deps, signal }, received);
       } catch (error) {
         // If etcd is gone, the watch fails during this pause, and reports that.
         await pause(retryMs, clock, signal);
         onProblem(`Cannot verify the backup against etcd yet, and will retry: ${textOf(error)}`);
         // The next read has these revisions, so they need not fill the memory.
-        upTo = Math.max(upTo, this.#backlog.lastRevision);
+        this.#backlogAfter = Math.max(this.#backlogAfter, this.#backlog.lastRevision);
         this.#backlog.clear();
       }
     }
@@ -116,10 +123,13 @@ export class LogVerifier {
     }
     result.keys.apply(this.#backlog);
     this.#backlog.clear();
-    this.#firstUnverified = null;
+    const lacksDigests =
+      this.#firstUnverified !== null ||
+      (result.verdict === 'same' && verified.revision < point.revision);
+    [this.#firstUnverified, this.#backlogAfter] = [null, null];
     const proof = this.#proofOf(verified.revision, point.revision);
     this.#moveTo({ point, digest: hash }, proof);
-    if (verified.revision === point.revision && run === proof.run) return;
+    if (!lacksDigests && run === proof.run) return;
     this.#record('verified', point, proof);
     this.#deps.records.startFlush(signal);
   }

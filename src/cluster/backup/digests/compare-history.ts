@@ -11,7 +11,7 @@ import { RunningHash } from '../change-log/segments/running-hash.ts';
 import type { StoreView } from '../open-snapshots.ts';
 import type { DigestReader } from './digest-reader.ts';
 import { continuesRun } from './etcd-run.ts';
-import type { KeyDigests } from './key-digests.ts';
+import type { KeyChanges, KeyDigests } from './key-digests.ts';
 import { readHistoryEnd, type StoredEnd } from './stored-end.ts';
 
 const rereadTimeoutMs = 300_000;
@@ -48,15 +48,22 @@ export async function compareWithStored(
   return (await compareWithEnd(end, comparison)).verdict;
 }
 
-/** S35: the one proof that etcd continues a stored history. The digests reach at least `upTo`. */
+/**
+ * S35: the one proof that etcd continues a stored history. `received` has the changes that this etcd
+ * process has sent after a revision, so a read that began back then is recent enough.
+ */
 export async function compareWithEnd(
   end: StoredEnd,
   comparison: Comparison,
-  upTo = end.point.revision,
+  received?: { readonly after: number; readonly changes: KeyChanges },
 ): Promise<{ readonly verdict: HistoryVerdict; readonly keys: KeyDigests }> {
   const { endpoint, reader, signal } = comparison;
-  const last = Math.max(upTo, end.ahead ? lastRevisionOfRange(end.ahead) : 0);
+  const last = Math.max(
+    received?.after ?? end.point.revision,
+    end.ahead ? lastRevisionOfRange(end.ahead) : 0,
+  );
   const keys = await reader.read(endpoint, { from: end.verified.revision, upTo: last, signal });
+  if (received) keys.apply(received.changes);
   return { verdict: await judge(end, keys, comparison), keys };
 }
 
