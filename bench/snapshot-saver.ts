@@ -41,7 +41,6 @@ const record = await saveSnapshot({
   },
   compression: 'none',
   key: null,
-  withHashKv: false,
   past: { newest: null, isInDoubt: false },
   signal,
   wallTime: () => new Date(),

@@ -32,6 +32,7 @@ import { sizeGuards } from './size-guards.ts';
 import { splitGuards } from './split-guards.ts';
 import { versionGuards } from './version-guards.ts';
 import { wiringGuards } from './wiring-guards.ts';
+import { writerGuards } from './writer-guards.ts';
 
 /** All guards. Each is removed in turn to check that a test fails without it. */
 export const guards: readonly Guard[] = [
@@ -61,6 +62,7 @@ export const guards: readonly Guard[] = [
   ...operationGuards,
   ...versionGuards,
   ...wiringGuards,
+  ...writerGuards,
   ...adoptionGuards,
   ...backupOnlyGuards,
   ...splitGuards,

@@ -60,7 +60,6 @@ export async function saveSnapshotOf(
         retention: { allMs: 0, hourlyMs: 0, dailyMs: 0, count: null },
         trigger: 'request',
       },
-      withHashKv: false,
       past: { newest: null, isInDoubt: false },
       signal,
       wallTime: () => new Date(),

@@ -1,3 +1,4 @@
+import { ScriptedHistory, scanScripted } from './digests/scripted-history.ts';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
 import type { EtcdEndpoint } from '../../../../src/adapters/etcd/client/endpoint.ts';
@@ -151,9 +152,9 @@ test('a reading succeeds although the change log cannot be listed for advice', a
 
 test('S34: an unencrypted change log is not extended after an encrypted snapshot', async () => {
   const built = new BackupFixture();
-  const hashKv = { revision: 100, compactRevision: 0, hash: 1 };
-  built.snapshot(100, { hashKv });
-  const manager = await managerOf(built, {}, { files: segmentFilesIn(await temporaryDirectory()) });
+  built.snapshot(100);
+  const files = segmentFilesIn(await temporaryDirectory());
+  const manager = await managerOf(built, {}, { files, environment: { scan: scanScripted } });
   const stopped = { revision: 100, appliedIndex: 200 };
   async function* eventsFrom(first: number) {
     for (let revision = first; revision <= stopped.revision; revision += 1)
@@ -165,7 +166,10 @@ test('S34: an unencrypted change log is not extended after an encrypted snapshot
     ...sourceNow(),
     status: () => sourceNow().status(),
     watch: (options) => sourceNow().watch(options),
-    hashKv: async () => hashKv,
+    snapshot: (options) =>
+      new ScriptedHistory(...Array(stopped.revision - 1).fill('key=secret')).endpoint.snapshot(
+        options,
+      ),
   };
   const storeUpTo = (revision: number) => {
     stopped.revision = revision;

@@ -211,6 +211,7 @@ test('a diverged history is not appended to the change log', async () => {
   const { revision } = await etcd.endpoint.status();
   const { usersMark: _, ...known } = etcd.record;
   etcd.record = { ...known, id: 'third', revision };
+  await etcd.recordDigest();
   const copy = join(directory, 'copy');
   const member = etcd.cluster.member(0);
   await member.kill();

@@ -1,3 +1,5 @@
+import { sealProof } from '../../../../../src/cluster/backup/digests/sealed-proof.ts';
+import { DigestReader } from '../../../../../src/cluster/backup/digests/digest-reader.ts';
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Etcd3 } from 'etcd3';
@@ -50,7 +52,17 @@ export class FollowedEtcd {
 
   static async start(directory: string): Promise<FollowedEtcd> {
     const store = await mkdtemp(join(directory, 'store-'));
-    return new FollowedEtcd(directory, await startEtcdCluster(1), store);
+    const etcd = new FollowedEtcd(directory, await startEtcdCluster(1), store);
+    await etcd.recordDigest();
+    return etcd;
+  }
+
+  /** Gives the snapshot's record the digest that etcd has at its revision. */
+  async recordDigest(): Promise<void> {
+    const { id, revision } = this.record;
+    const wanted = { from: revision, upTo: revision, signal };
+    const keys = await new DigestReader({ clock: systemClock }).read(this.endpoint, wanted);
+    this.record = { ...this.record, digests: sealProof(keys.range(revision, revision), id, key) };
   }
 
   /** Starts watching and storing changes, as another node would. */
@@ -96,6 +108,7 @@ export class FollowedEtcd {
     const takenAt = new Date().toISOString();
     const { revision } = await this.endpoint.status();
     this.record = { ...this.record, id, takenAt, revision, usersMark };
+    await this.recordDigest();
   }
 
   stopNodes(): void {
@@ -135,6 +148,7 @@ export class FollowingNode {
       clock: systemClock,
       files: segmentFilesIn(stateDir),
       config: { backupDelayMs: delayMs, isCompacting: false },
+      reader: new DigestReader({ clock: systemClock }),
       open,
       onProblem,
     });

@@ -1,13 +1,13 @@
+import { compareWithStored } from '../../../../../src/cluster/backup/digests/compare-history.ts';
+import { DigestReader } from '../../../../../src/cluster/backup/digests/digest-reader.ts';
 import { mkdtemp, readdir, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { FollowedChanges } from '../../../../../machines/backup/snapshot-facts.ts';
 import type { SnapshotRecord } from '../../../../../machines/backup/snapshot-record.ts';
 import { openFileStore } from '../../../../../src/adapters/object-stores/directory/store.ts';
 import { type Clock, systemClock } from '../../../../../src/base/clock/clock.ts';
 import { ContinuousBackup } from '../../../../../src/cluster/backup/change-log/continuous-backup.ts';
-import { findLatestLogBase } from '../../../../../src/cluster/backup/change-log/find-log-to-continue.ts';
 import { segmentFilesIn } from '../../../../../src/cluster/backup/change-log/segment-files.ts';
 import { listChangeLog } from '../../../../../src/cluster/backup/change-log/segments/change-log-layout.ts';
 import { readChangeLog } from '../../../../../src/cluster/backup/change-log/segments/read-change-log.ts';
@@ -62,6 +62,7 @@ async function startChangeLog() {
     files: segmentFilesIn(stateDir),
     config: { backupDelayMs: 60_000, isCompacting: false },
     open: async () => ({ catalogue, keys: [] }),
+    reader: new DigestReader({ clock: systemClock }),
     onProblem: () => undefined,
   });
   const endpoint = longTimeoutEndpoint(url);
@@ -99,35 +100,46 @@ async function startChangeLog() {
     writeUntil,
     runRestoreTest: () =>
       callE2d('snapshot', 'verify', '--restore', '--snapshot-backup-url', `file://${directory}`),
+    verifiedRevision: () => lastUpdate?.verifiedRevision ?? 0,
     endedNow: () => lastUpdate?.ended,
     ended: () =>
       waitUntil(() => lastUpdate?.ended, { what: 'the change log ends', withinMs: 30_000 }),
   };
 }
 
-test('the hourly hash from etcd verifies the changes before it', async () => {
-  const { record, write, writeUntil, runRestoreTest } = await startChangeLog();
-  await writeUntil('a hash is stored', ({ stored }) => stored.some(({ liveHash }) => liveHash));
-  const { liveHash } = (await write()).stored.findLast((one) => one.liveHash) ?? {};
-  expect(liveHash?.revision).toBeGreaterThan(record.revision);
+const withWrongDigest = (record: SnapshotRecord) =>
+  JSON.stringify({
+    ...record,
+    digests: JSON.stringify({ first: record.revision, digests: 'A'.repeat(16) }),
+  });
+
+test('S35: a restore test verifies the last stored revision', async () => {
+  const { record, write, writeUntil, verifiedRevision, runRestoreTest } = await startChangeLog();
+  await writeUntil('a segment is verified', () => verifiedRevision() > record.revision);
+  const last = (await write()).stored.at(-1)?.revision;
   expect(await runRestoreTest()).toMatchObject({
     exit: 0,
-    out: expect.stringContaining(`the hash at revision ${liveHash?.revision} matches`),
+    out: expect.stringMatching(new RegExp(`[Vv]erified.* revision ${last}\\b`)),
   });
 });
 
-test('a change log without segments is continued only if etcd has the hash of its snapshot', async () => {
+test('S35: a change log without segments is compared by the digest of its snapshot', async () => {
   const { directory, record, following, endpoint } = await startChangeLog();
   following.unsubscribe();
   await endpoint.put('/while', 'no node follows');
-  const find = () => {
+  const compare = () => {
     const view = { catalogue: new Catalogue(openFileStore(directory)), keys: [] };
-    return findLatestLogBase(view, { lineage: record.lineage, endpoint, signal });
+    const reader = new DigestReader({ clock: systemClock });
+    return compareWithStored(view, record.lineage, {
+      endpoint,
+      reader,
+      clock: systemClock,
+      signal,
+    });
   };
-  expect(await find()).toMatchObject({ id: record.id });
-  const other = { ...record, hashKv: { ...record.hashKv, hash: 1 } };
-  await writeFile(join(directory, record.id, 'e2d.json'), JSON.stringify(other));
-  expect(await find()).toBeNull();
+  expect(await compare()).toBe('same');
+  await writeFile(join(directory, record.id, 'e2d.json'), withWrongDigest(record));
+  expect(await compare()).toBe('different');
 });
 
 test('S24: the change log ends if its snapshot is missing', async () => {
@@ -182,25 +194,12 @@ test('the change log ends if a segment is lost from the state directory', async 
   expect(reason).toBe('a segment was lost before it could be stored');
 });
 
-test('a hash that cannot be compared neither verifies a snapshot nor clears an earlier failure', async () => {
+test('S35: a snapshot that differs from its digest fails its restore test', async () => {
   const { directory, record, following, runRestoreTest } = await startChangeLog();
   following.unsubscribe();
-  const hashKv = { ...record.hashKv, hash: 1 };
-  const recordAs = (etcdVersion: string) =>
-    writeFile(
-      join(directory, record.id, 'e2d.json'),
-      JSON.stringify({ ...record, hashKv, etcdVersion }),
-    );
-  const verifyAs = async (etcdVersion: string) => {
-    await recordAs(etcdVersion);
-    // Restore test results are named by the second, so wait for the next one.
-    await pause(1_000 - (Date.now() % 1_000));
-    expect(await runRestoreTest()).toMatchObject({ exit: 1 });
-    return listSnapshots(directory);
-  };
-  expect(await verifyAs('3.4.1')).toContain('inconclusive');
-  expect(await verifyAs(record.etcdVersion)).toContain('FAILED');
-  expect(await verifyAs('3.4.1')).toContain('FAILED');
+  await writeFile(join(directory, record.id, 'e2d.json'), withWrongDigest(record));
+  expect(await runRestoreTest()).toMatchObject({ exit: 1 });
+  expect(await listSnapshots(directory)).toContain('FAILED');
 });
 
 async function listSnapshots(directory: string): Promise<string> {

@@ -1,3 +1,5 @@
+import { proofOfSnapshot } from '../../../../../src/cluster/backup/digests/stored-proofs.ts';
+import { digestsOfFile } from '../../../../../src/cluster/backup/digests/scan-database.ts';
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -75,7 +77,6 @@ function optionsFor(store: OpenStore, more: Partial<SaveSnapshotOptions> = {}) {
     },
     compression: 'none',
     key: null,
-    withHashKv: false,
     past: { newest: null, isInDoubt: false },
     signal,
     wallTime: () => new Date(),
@@ -115,7 +116,7 @@ describe('a snapshot of a real etcd', () => {
     ['compressed', { compression: 'gzip', key: null }],
   ] as const)('equals what etcdctl saves: %s', async (how, form) => {
     const store = await emptyStore();
-    const record = await saveSnapshot(optionsFor(store, { ...form, withHashKv: true }));
+    const record = await saveSnapshot(optionsFor(store, { ...form }));
     const to = join(directory, `${how}.db`);
     const unpacked = await unpackSnapshot(
       await store.objects.read(`${record.id}/etcd.backup.gz`, { signal }),
@@ -125,9 +126,10 @@ describe('a snapshot of a real etcd', () => {
     const etcdctlStatus = await statusOf(await savedByEtcdctl(`${how}.theirs`));
     expect(await statusOf(to)).toEqual(etcdctlStatus);
     expect(record.revision).toBe(etcdctlStatus.revision);
-    const { clientUrl } = cluster.member(0);
-    const hashes = await runTool('etcdctl', '--endpoints', clientUrl, 'endpoint', 'hashkv');
-    expect(hashes).toContain(`, ${record.hashKv?.hash}`);
+    const { revision } = record;
+    const digests = await digestsOfFile(to, { from: revision, signal });
+    const proof = proofOfSnapshot(record, 'key' in form && form.key ? [form.key] : []);
+    expect(proof).toEqual({ first: revision, digests: digests.at(revision) });
   });
 
   test('appears in the catalogue with its record', async () => {

@@ -1,4 +1,5 @@
-import { once } from 'node:events';
+import { DigestReader } from '../../../../../src/cluster/backup/digests/digest-reader.ts';
+import { digestsOf, ScriptedHistory, scanScripted } from '../digests/scripted-history.ts';
 import { expect, onTestFinished, test } from 'vitest';
 import type { FollowedChanges } from '../../../../../machines/backup/snapshot-facts.ts';
 import type { SnapshotRecord } from '../../../../../machines/backup/snapshot-record.ts';
@@ -12,33 +13,32 @@ import { RecordQueue } from '../../../../../src/cluster/backup/change-log/record
 import { segmentFilesIn } from '../../../../../src/cluster/backup/change-log/segment-files.ts';
 import { BackupFixture, second } from '../../../../support/built-backup.ts';
 import { temporaryDirectory } from '../formats/samples.ts';
-import { putOf } from './segments/samples.ts';
 
 const { signal } = new AbortController();
 const seeker = { lineages: [], etcdVersion: '3.6.14' };
 
-/** An etcd with the history that `BackupFixture.log` stores. A watch gets no later writes. */
-function etcdAt(revision: number, valueAt = (one: number) => `${one}`): LogSource {
-  async function* responses(from: number, watchSignal: AbortSignal) {
-    const events = Array.from({ length: revision - from + 1 }, (_, index) => ({
-      revision: from + index,
-      event: putOf('key', valueAt(from + index)),
-    }));
-    yield { revision, events: [], isPartial: false };
-    yield { revision, events, isPartial: false };
-    if (!watchSignal.aborted) await once(watchSignal, 'abort');
-    watchSignal.throwIfAborted();
-  }
-  const refuse = () => Promise.reject(new Error('This etcd has no answer.'));
-  return {
-    status: async () => ({ revision, raftAppliedIndex: 1, version: '3.6.14' }),
-    watch: async (request) => responses(request.from, request.signal),
-    linearizableRead: async () => undefined,
-    serializableRead: async () => undefined,
-    grantedTime: refuse,
-    hashKv: refuse,
-    usersMark: refuse,
-  };
+/** The history that `BackupFixture.log` stores. */
+const writesUpTo = (revision: number, valueAt = (one: number) => `${one}`) =>
+  Array.from({ length: revision - 1 }, (_, index) => `key=${valueAt(index + 2)}`);
+
+const etcdAt = (...history: Parameters<typeof writesUpTo>): LogSource =>
+  new ScriptedHistory(...writesUpTo(...history)).endpoint;
+
+const proofAt = (revision: number) =>
+  JSON.stringify(digestsOf(writesUpTo(revision)).range(revision, revision));
+
+const snapshotAt30 = (store: BackupFixture) => store.snapshot(30, { digests: proofAt(30) });
+
+/** The fixture's segments have no digests, like those of an earlier release. */
+function addDigest(store: BackupFixture, record: SnapshotRecord, revision: number) {
+  store.record(record, { kind: 'verified', atMs: second(revision) });
+  const name = store.objects.keys.find((key) => key.includes(`${revision}-verified-`));
+  store.objects.put(name ?? '', proofAt(revision));
+}
+
+function newReader() {
+  const run = { id: 'run', witnessed: new Set<string>() };
+  return new DigestReader({ clock: systemClock, scan: scanScripted, runOf: () => run });
 }
 
 /** Starts a node whose chart never uploads. Its function follows a log until it has a state. */
@@ -48,6 +48,7 @@ async function nodeOf(store: BackupFixture, onProblem = (_: string): unknown => 
     files: segmentFilesIn(await temporaryDirectory()),
     config: { backupDelayMs: 1, isCompacting: false },
     open: async () => store.view,
+    reader: newReader(),
     onProblem,
   });
   onTestFinished(() => backup.close());
@@ -79,10 +80,12 @@ async function behindSnapshot(overrides: Partial<SnapshotRecord> = {}) {
 
 test('S30: segments that a superseded node never uploads leave no gap', async () => {
   const { store, first } = await behindSnapshot();
+  addDigest(store, first, 20);
   const [former, successor] = [await nodeOf(store), await nodeOf(store)];
   await former(first, etcdAt(25), { revision: 25, waits: true });
   const next = store.snapshot(30);
   await store.log(next, 35);
+  addDigest(store, next, 35);
   await former(first, etcdAt(35), { isSuperseded: true, waits: true });
   expect((await continuityOf(store)).gaps).toEqual([{ from: 21, to: 29 }]);
   await successor(next, etcdAt(35), { revision: 35 });
@@ -103,7 +106,7 @@ test('S30: a change log that waits for quorum during a snapshot leaves no gap', 
   const follow = await nodeOf(store);
   const linearizableRead = () => Promise.reject(new Error('There is no leader.'));
   await follow(first, { ...etcdAt(25), linearizableRead }, { isStuck: true });
-  await follow(store.snapshot(30), etcdAt(30), { revision: 30 });
+  await follow(snapshotAt30(store), etcdAt(30), { revision: 30 });
   await gapCloses(store);
 });
 
@@ -113,7 +116,7 @@ test('a gap after a damaged segment is reported, and not retried', async () => {
     store.objects.put(key, 'damaged');
   const problems: string[] = [];
   const follow = await nodeOf(store, (message) => problems.push(message));
-  await follow(store.snapshot(30), etcdAt(30), { revision: 30 });
+  await follow(snapshotAt30(store), etcdAt(30), { revision: 30 });
   await expect
     .poll(() => problems, { timeout: 4_000 })
     .toEqual([expect.stringMatching(/^Cannot fill the gap/)]);
@@ -122,7 +125,7 @@ test('a gap after a damaged segment is reported, and not retried', async () => {
 test('S26: filled-in writes may be as late as the end of the second of the snapshot', async () => {
   const { store } = await behindSnapshot();
   const follow = await nodeOf(store);
-  await follow(store.snapshot(30), etcdAt(30), { revision: 30 });
+  await follow(snapshotAt30(store), etcdAt(30), { revision: 30 });
   await gapCloses(store);
   const backup = await store.reader();
   const plan = await backup.plan({ kind: 'revision', revision: 27 }, seeker);
@@ -137,7 +140,13 @@ async function backfillUpTo(store: BackupFixture, { id }: SnapshotRecord, endpoi
   const objects = async () => store.objects;
   const records = new RecordQueue({ objects, isHeld: () => false, onStored: () => undefined });
   const parts = { spool, records, clock: systemClock, delayMs: 1, open: async () => store.view };
-  await backfill(id, { ...parts, endpoint, signal, upload: async () => undefined });
+  await backfill(id, {
+    ...parts,
+    reader: newReader(),
+    endpoint,
+    signal,
+    upload: async () => undefined,
+  });
   await records.flush(signal);
   return spool.waiting.map(({ name }) => `${name.first}-${name.last}`);
 }

@@ -1,3 +1,5 @@
+import { startOfEmptyLog } from '../../../../../src/cluster/backup/change-log/log-start.ts';
+import { LogVerifier } from '../../../../../src/cluster/backup/change-log/log-verifier.ts';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,7 +16,6 @@ import { ChangeSpool } from '../../../../../src/cluster/backup/change-log/change
 import { CommitTimes } from '../../../../../src/cluster/backup/change-log/commit-times.ts';
 import { losesDeletions } from '../../../../../src/cluster/backup/change-log/lost-deletions.ts';
 import { segmentFilesIn } from '../../../../../src/cluster/backup/change-log/segment-files.ts';
-import { RunningHash } from '../../../../../src/cluster/backup/change-log/segments/running-hash.ts';
 import { StoreUsageMeter } from '../../../../../src/cluster/backup/change-log/store-usage-meter.ts';
 import { UsersWatch } from '../../../../../src/cluster/backup/change-log/watch-users.ts';
 import { scriptedEndpoint } from '../../../adapters/etcd/scripted-endpoint.ts';
@@ -84,12 +85,17 @@ async function follow(...watches: (readonly WatchResponse[])[]) {
   const linearizableRead = async () => undefined;
   const status = async () => ({ version: '3.6.0' }) as Awaited<ReturnType<EtcdEndpoint['status']>>;
   const endpoint = scriptedEndpoint('http://a', { watch, grantedTime, linearizableRead, status });
-  const hash = RunningHash.from(start, null);
-  const before = { revision: hash.revision, digest: hash.digest };
-  const parts = { endpoint, spool, clock, delayMs: 60_000 };
+  const log = startOfEmptyLog({ start, key: null, usersMark: undefined, takenAtMs: 0 });
+  // The read of the digests never ends here. `digests/writer.test.ts` covers its results.
+  const reader = { runOf: () => null, read: () => new Promise(() => undefined) };
+  const verifier = new LogVerifier(
+    { endpoint, clock, reader, records: { add() {} } } as never,
+    log,
+  );
+  const parts = { endpoint, spool, clock, verifier, delayMs: 60_000 };
   const follower = new ChangeFollower(
     { ...parts, onProgress: () => undefined, watchForEnd: () => new Promise(() => undefined) },
-    { start, key: null, anchor: { before, after: hash.point, seenMs: 0 }, coveredMs: 0 },
+    log,
   );
   const problems: unknown[] = [];
   for (const _ of watches)
@@ -100,12 +106,12 @@ async function follow(...watches: (readonly WatchResponse[])[]) {
 
 test.each<[string, WatchResponse[][], object]>([
   [
-    'resumes after the last received revision, and reads that one again',
+    'resumes after the last received revision',
     [
       [watchResponse([]), watchResponse([11, 12])],
-      [watchResponse([]), watchResponse([11, 12]), watchResponse([13])],
+      [watchResponse([]), watchResponse([13])],
     ],
-    { asked: [11, 11], segments: ['11-12', '13-13'], ended: [null, null] },
+    { asked: [11, 13], segments: ['11-12', '13-13'], ended: [null, null] },
   ],
   [
     'S26: ends a segment on each side of a step of the clock',
@@ -143,17 +149,6 @@ test.each<[string, WatchResponse[][], object]>([
     'stops when a revision is skipped',
     [[watchResponse([]), watchResponse([11, 13])]],
     { segments: ['11-11'], ended: ['revision 13 came after 11: changes were missed'] },
-  ],
-  [
-    'stops when the history in etcd differs',
-    [
-      [watchResponse([]), watchResponse([11, 12])],
-      [watchResponse([]), watchResponse([11, 11, 12, 13])],
-    ],
-    {
-      segments: ['11-12'],
-      ended: [null, 'revision 12 in etcd differs from the one in the backup store'],
-    },
   ],
 ])('a follower %s', async (_, watches, expected) => {
   expect(await follow(...watches)).toMatchObject(expected);

@@ -1,3 +1,4 @@
+import { proofOfSnapshot } from '../../../../../src/cluster/backup/digests/stored-proofs.ts';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { Readable } from 'node:stream';
@@ -49,10 +50,6 @@ function scriptedSource(pieces: readonly Buffer[] = [content]) {
       calls.push('members');
       return [member, { ...member, id: 'b2', learner: true }];
     },
-    async hashKv(revision) {
-      calls.push('hashKv');
-      return { revision, compactRevision: -1, hash: 42 };
-    },
     async stream({ signal }) {
       calls.push('stream');
       streamSignals.push(signal);
@@ -77,7 +74,6 @@ function optionsFor(objects: ObjectStore, overrides: Partial<SaveSnapshotOptions
     },
     compression: 'none',
     key: null,
-    withHashKv: false,
     past: { newest: null, isInDoubt: false },
     signal: new AbortController().signal,
     wallTime: () => new Date('2026-11-21T10:00:00.900Z'),
@@ -127,11 +123,10 @@ describe('saving a snapshot', () => {
     ]);
   });
 
-  test('queries etcd’s status, members and hash before it streams the snapshot', async () => {
+  test('queries etcd’s status and members before it streams the snapshot', async () => {
     const { source, calls } = scriptedSource();
-    const saved = await saveSnapshot(optionsFor(new MemoryStore(), { source, withHashKv: true }));
-    expect(calls).toEqual(['status', 'members', 'hashKv', 'stream', 'status']);
-    expect(saved.hashKv).toEqual({ revision: 12_345, compactRevision: -1, hash: 42 });
+    await saveSnapshot(optionsFor(new MemoryStore(), { source }));
+    expect(calls).toEqual(['status', 'members', 'stream', 'status']);
   });
 
   test('records how far clients wrote before etcd fixed the content', async () => {
@@ -144,29 +139,30 @@ describe('saving a snapshot', () => {
     expect(await saveSnapshot(options)).toMatchObject({ revision: 12_345, revisionAtMost: 12_350 });
   });
 
-  test('continues without the hash if etcd times out, and reports that (S19)', async () => {
-    const late = new Error('etcd did not answer within 300 s');
-    const source = { ...scriptedSource().source, hashKv: () => Promise.reject(late) };
-    const onHashFailed = vi.fn();
-    const memory = new MemoryStore();
-    const options = optionsFor(memory, { source, withHashKv: true, onHashFailed });
-    expect((await saveSnapshot(options)).hashKv).toBeNull();
-    expect(onHashFailed).toHaveBeenCalledExactlyOnceWith(late);
+  const scanThat = (add: () => Promise<never>) => () => ({ add, finish: add, discard: vi.fn() });
+
+  test('continues without digests if the keys cannot be read, and reports that (S19)', async () => {
+    const full = new Error('the disk is full');
+    const [onScanFailed, memory] = [vi.fn(), new MemoryStore()];
+    const options = optionsFor(memory, {
+      scan: scanThat(() => Promise.reject(full)),
+      onScanFailed,
+    });
+    expect(proofOfSnapshot(await saveSnapshot(options), [])).toMatchObject({ digests: '' });
+    expect(onScanFailed).toHaveBeenCalledExactlyOnceWith(full);
     expect(memory.keys).toHaveLength(files.length);
   });
 
-  test('writes nothing if it is aborted while etcd computes the hash', async () => {
+  test('leaves nothing if it is aborted while it reads the keys', async () => {
     const controller = new AbortController();
-    const hashKv = async () => {
+    const scan = scanThat(async () => {
       controller.abort(new Error('the leader changed'));
       throw new Error('aborted');
-    };
-    const source = { ...scriptedSource().source, hashKv };
+    });
     const memory = new MemoryStore();
-    const { signal } = controller;
-    const saving = saveSnapshot(optionsFor(memory, { source, withHashKv: true, signal }));
+    const saving = saveSnapshot(optionsFor(memory, { scan, signal: controller.signal }));
     await expect(saving).rejects.toThrow('the leader changed');
-    expect(memory.calls).toEqual([]);
+    expect(memory.keys).toEqual([]);
   });
 
   test('copies the machine id of a dead member from the previous snapshot', async () => {
@@ -224,9 +220,9 @@ describe('saving a snapshot', () => {
   test('reports progress', async () => {
     const updates: SaveProgress[] = [];
     const onProgress = (progress: SaveProgress) => updates.push(progress);
-    await saveSnapshot(optionsFor(new MemoryStore(), { onProgress, withHashKv: true }));
-    expect(updates.map(({ phase }) => phase)).toEqual(['hashing', 'streaming', 'checking']);
-    const [, streamed, checked] = updates;
+    await saveSnapshot(optionsFor(new MemoryStore(), { onProgress }));
+    expect(updates.map(({ phase }) => phase)).toEqual(['streaming', 'checking']);
+    const [streamed, checked] = updates;
     expect(streamed).toMatchObject({ doneBytes: content.length, totalBytes: content.length });
     expect(checked?.doneBytes).toBe(checked?.totalBytes);
   });

@@ -1,32 +1,15 @@
-import { createHash } from 'node:crypto';
-import { Readable } from 'node:stream';
+import { ScriptedHistory, scanScripted } from '../digests/scripted-history.ts';
 import { expect, test } from 'vitest';
-import type { EtcdEndpoint } from '../../../../../src/adapters/etcd/client/endpoint.ts';
 import { systemClock } from '../../../../../src/base/clock/clock.ts';
 import { Catalogue } from '../../../../../src/cluster/backup/listing/read-catalogue.ts';
 import type { OpenSnapshots } from '../../../../../src/cluster/backup/open-snapshots.ts';
 import { takeAndUploadSnapshot } from '../../../../../src/cluster/backup/snapshots/take-and-upload-snapshot.ts';
 import { MemoryStore } from '../../../../support/memory-store.ts';
-import { scriptedEndpoint } from '../../../adapters/etcd/scripted-endpoint.ts';
 import { revisionOf, storeRevisions } from '../change-log/segments/samples.ts';
 import { buildEntry } from '../listing/build-entries.ts';
 
-const database = Buffer.alloc(8_192, 'keys');
-database.writeUInt32LE(0xed0cdaed, 16);
-database.writeUInt32LE(2, 20);
-database.writeUInt32LE(4_096, 24);
-const content = Buffer.concat([database, createHash('sha256').update(database).digest()]);
-
-function etcdAt(revision: number): EtcdEndpoint {
-  const status = { revision, raftTerm: 2, raftAppliedIndex: 300, version: '3.6.14' };
-  const record = { lineage: 'oak', requiredSize: 3 };
-  return scriptedEndpoint('http://a', {
-    status: async () => status as Awaited<ReturnType<EtcdEndpoint['status']>>,
-    memberList: async () => ({ members: [] }) as never,
-    get: async () => ({ value: JSON.stringify(record) }) as never,
-    snapshot: async () => ({ totalBytes: content.length, chunks: Readable.from([content]) }),
-  });
-}
+const etcdAt = (revision: number) =>
+  new ScriptedHistory(...Array(revision - 1).fill('key=1')).endpoint;
 
 test('detects a rollback when the cluster is behind its stored changes', async () => {
   const before = buildEntry({ revision: 100 });
@@ -43,10 +26,10 @@ test('detects a rollback when the cluster is behind its stored changes', async (
       lineage: 'oak',
       requiredSize: 3,
       trigger: 'interval',
-      withHashKv: false,
       endpoint: etcdAt(revision),
       clock: systemClock,
       abandonedId,
+      environment: { scan: scanScripted },
       seen: { entries: [before], unknown: [] },
       signal: new AbortController().signal,
       onProblem: (message) => messages.push(message),

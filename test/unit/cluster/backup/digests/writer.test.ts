@@ -1,0 +1,239 @@
+import { expect, onTestFinished, test, vi } from 'vitest';
+import type { FollowedChanges } from '../../../../../machines/backup/snapshot-facts.ts';
+import { isE2dEntry } from '../../../../../machines/backup/snapshot-order.ts';
+import { systemClock } from '../../../../../src/base/clock/clock.ts';
+import { segmentFilesIn } from '../../../../../src/cluster/backup/change-log/segment-files.ts';
+import { listChangeLog } from '../../../../../src/cluster/backup/change-log/segments/change-log-layout.ts';
+import { DigestReader } from '../../../../../src/cluster/backup/digests/digest-reader.ts';
+import { openProof, sealProof } from '../../../../../src/cluster/backup/digests/sealed-proof.ts';
+import { storedDigestAt } from '../../../../../src/cluster/backup/digests/stored-proofs.ts';
+import { SnapshotKey } from '../../../../../src/cluster/backup/formats/snapshot-key.ts';
+import { Catalogue } from '../../../../../src/cluster/backup/listing/read-catalogue.ts';
+import { StoreManager } from '../../../../../src/cluster/backup/manager.ts';
+import { MemoryStore } from '../../../../support/memory-store.ts';
+import { load } from '../../../base/config/machine.ts';
+import { temporaryDirectory } from '../formats/samples.ts';
+import { digestsOf, ScriptedHistory, scanScripted } from './scripted-history.ts';
+
+const { signal } = new AbortController();
+const key = new SnapshotKey(Buffer.alloc(32, 5));
+const patience = { timeout: 20_000, interval: 5 };
+
+/** An e2d next to one etcd process. It uploads only when the test says so. */
+async function writerOf(
+  objects: MemoryStore,
+  etcd: ScriptedHistory,
+  id: string,
+  seen: string[] = [],
+) {
+  const { snapshots } = await load({ flags: { 'snapshot-backup-url': 'file:///backups' } });
+  const config = { ...snapshots, backupDelayMs: 1 };
+  const catalogue = new Catalogue({ objects, single: async () => null });
+  const none = async () => null;
+  const manager = new StoreManager({
+    config,
+    clock: systemClock,
+    openSnapshots: async () => ({ config, catalogue, keys: [key], encryptionKey: key, close() {} }),
+    record: { read: none, write: none, path: none, missingMount: none },
+    files: segmentFilesIn(await temporaryDirectory()),
+    environment: { scan: scanScripted },
+    runOf: () => ({ id, witnessed: new Set(seen) }),
+    onProblem: () => undefined,
+    lineage: async () => 'oak',
+  } as never);
+  onTestFinished(() => manager.close());
+  const owner = { lineage: 'oak', endpoint: etcd.endpoint };
+  let state: FollowedChanges | undefined;
+  const take = (request = {}) =>
+    manager.take({ ...owner, trigger: 'interval', requiredSize: 1, ...request }, signal);
+  return {
+    manager,
+    take,
+    async follow() {
+      const taken = await take({ mayContinue: true, startsLog: true });
+      manager.followChanges(taken.id, etcd.endpoint).subscribe((latest) => {
+        state = latest;
+      });
+      return taken;
+    },
+    async store(...writes: string[]) {
+      etcd.put(...writes);
+      await vi.waitUntil(() => state?.revision === etcd.revision, patience);
+      await manager.storeChanges(signal, { areLast: false });
+    },
+    verdict: () =>
+      vi.waitUntil(() => state?.ended ?? (state?.verifiedRevision && 'verified'), patience),
+    isStuck: () => vi.waitUntil(() => state?.isStuck, patience),
+    stop: () => manager.storeChanges(signal, { areLast: true, owner }),
+    ordinals: async () =>
+      (await catalogue.list({ signal })).entries
+        .filter(isE2dEntry)
+        .map(({ record }) => record.ordinal),
+  };
+}
+
+const stored = ['start=1', 'price=old', 'job=done'];
+const reverted = ['start=1', 'price=new', 'job=done'];
+
+/** A snapshot at revision 2, and one segment each for revisions 3 and 4. */
+async function backedUp() {
+  const [objects, etcd] = [new MemoryStore(), new ScriptedHistory('start=1')];
+  const first = await writerOf(objects, etcd, 'first');
+  const { id } = await first.follow();
+  await first.verdict();
+  await first.store('price=old');
+  await first.store('job=done');
+  const source = { objects, keys: [key], signal };
+  const log = () =>
+    listChangeLog(objects, JSON.parse(objects.text(`${id}/e2d.json`) ?? ''), source);
+  return {
+    objects,
+    etcd,
+    first,
+    records: () =>
+      objects.keys
+        .flatMap((name) => /\d-(\w*verified|pending|diverged)/.exec(name)?.[0] ?? [])
+        .sort(),
+    digestAt: async (revision: number) =>
+      storedDigestAt(await log(), await log(), revision, source),
+    /** Starts the next writer, whose read does not end until `release`. */
+    async next(writes: string[], seen: string[] = []) {
+      const other = new ScriptedHistory(...writes);
+      const release = other.holdSnapshots();
+      const writer = await writerOf(objects, other, crypto.randomUUID(), seen);
+      expect(await writer.follow()).toMatchObject({ kind: 'continued' });
+      return { ...writer, release, etcd: other };
+    },
+  };
+}
+
+test('S35: each revision gets its digest, and a snapshot and a stop need no further read', async () => {
+  const { etcd, first, digestAt, records } = await backedUp();
+  await first.manager.storeReceived(signal);
+  etcd.put('last=1');
+  expect(await first.stop()).toMatchObject({ revision: 5 });
+  for (const revision of [3, 4, 5])
+    expect(await digestAt(revision)).toBe(digestsOf(etcd.writes).at(revision));
+  expect([etcd.snapshots, records()]).toEqual([1, []]);
+});
+
+test('S35: a revert is noticed although the last segment is the same', async () => {
+  const { next, records } = await backedUp();
+  const writer = await next(reverted);
+  await writer.store('later=1');
+  writer.release();
+  expect(await writer.verdict()).toContain('differs');
+  expect(records()).toEqual(['5-diverged', '5-unverified']);
+  await writer.take();
+  expect(await writer.ordinals()).toEqual([1, 0]);
+});
+
+test.each([
+  ['a revert is possible', [], '5-unverified'],
+  ['the cluster kept running', ['first'], '5-pending'],
+])('S35: writes are stored during the read, and marked if %s', async (_, seen, mark) => {
+  const { next, records, digestAt } = await backedUp();
+  const writer = await next(stored, seen);
+  await writer.store('a=1');
+  await writer.store('a=2');
+  expect([records(), await digestAt(6)]).toEqual([[mark], null]);
+  writer.release();
+  expect(await writer.verdict()).toBe('verified');
+  await writer.store('a=3');
+  expect(records()).toEqual([mark, '6-verified']);
+  for (const revision of [5, 6, 7])
+    expect(await digestAt(revision)).toBe(digestsOf(writer.etcd.writes).at(revision));
+});
+
+test('S35: an unverified segment is not stored without its mark', async () => {
+  const { objects, next } = await backedUp();
+  const create = objects.create.bind(objects);
+  objects.create = (name, ...rest) =>
+    name.includes('-unverified-') ? Promise.reject(new Error('busy')) : create(name, ...rest);
+  await (await next(stored)).store('a=1').catch(() => undefined);
+  expect(objects.keys.filter((name) => name.includes('-000000000005-'))).toEqual([]);
+});
+
+test.each([
+  ['a=1', 'verified'],
+  ['a=2', 'differs'],
+])('S35: the unverified changes of a lost writer are compared: %s', async (write, verdict) => {
+  const { next } = await backedUp();
+  await (await next(stored)).store('a=1');
+  const writer = await next([...stored, write]);
+  writer.release();
+  expect(await writer.verdict()).toContain(verdict);
+});
+
+test('S35: a log is not continued if etcd has compacted the point to compare', async () => {
+  const { objects } = await backedUp();
+  const etcd = new ScriptedHistory(...reverted, 'later=1');
+  etcd.compacted = 5;
+  const writer = await writerOf(objects, etcd, 'second');
+  await writer.follow();
+  expect(await writer.verdict()).toContain('cannot compare');
+});
+
+test('S35: a broken watch is compared again, even if no restart was noticed', async () => {
+  const { etcd, first } = await backedUp();
+  etcd.writes = [...reverted];
+  etcd.breakWatches();
+  await first.isStuck();
+  expect(await first.verdict()).toContain('differs');
+});
+
+test('S30: a stop during the read stores every write first, and then verifies them', async () => {
+  const { objects, next, records } = await backedUp();
+  const writer = await next(stored);
+  await writer.store('a=1');
+  const stopping = writer.stop();
+  writer.etcd.put('a=2');
+  await vi.waitUntil(() => objects.keys.some((name) => name.includes('-000000000006-')), patience);
+  writer.release();
+  expect(await stopping).toMatchObject({ revision: 6 });
+  expect([records(), writer.etcd.snapshots]).toEqual([['5-unverified', '6-verified'], 1]);
+});
+
+test.each([
+  ['the same keys', stored, [0]],
+  ['other keys', reverted, [1, 0]],
+])(
+  'S35: a snapshot is due at the position of the last one, with %s',
+  async (_, writes, ordinals) => {
+    const objects = new MemoryStore();
+    await (await writerOf(objects, new ScriptedHistory(...stored), 'first')).take();
+    const writer = await writerOf(objects, new ScriptedHistory(...writes), 'second');
+    await writer.take();
+    expect(await writer.ordinals()).toEqual(ordinals);
+  },
+);
+
+test('S35: a sealed proof reveals nothing, and opens only unchanged and in its place', () => {
+  const proof = digestsOf(stored).range(2, 4);
+  const sealed = sealProof(proof, 'one', key);
+  expect(openProof(sealed, 'one', key)).toEqual(proof);
+  expect(sealed + Buffer.from(sealed, 'base64')).not.toContain(proof.digests);
+  expect(sealProof(proof, 'one', key)).not.toBe(sealed);
+  const changed = Buffer.from(sealed, 'base64');
+  changed[21] ^= 1;
+  expect(() => openProof(changed.toString('base64'), 'one', key)).toThrow('changed or damaged');
+  expect(() => openProof(sealed, 'other', key)).toThrow('changed or damaged');
+  expect(() => openProof(sealProof(proof, 'one', null), 'one', key)).toThrow('changed or damaged');
+});
+
+test('S36: digests are read once at a time, with growing pauses', async () => {
+  vi.useFakeTimers({ now: 0 });
+  onTestFinished(() => void vi.useRealTimers());
+  const { endpoint } = new ScriptedHistory(...stored);
+  const startsMs: number[] = [];
+  const snapshot = async () => {
+    startsMs.push(Date.now());
+    await new Promise((resolve) => setTimeout(resolve, 1_000));
+    return endpoint.snapshot({ signal });
+  };
+  const clock = { ...systemClock, nowMs: Date.now, setTimeout, clearTimeout };
+  const reader = new DigestReader({ clock, scan: scanScripted });
+  const read = () => reader.read({ ...endpoint, snapshot }, { from: 4, upTo: 4, signal });
+  await Promise.all([read(), read(), read(), read(), vi.advanceTimersByTimeAsync(60_000)]);
+  expect(startsMs).toEqual([0, 1_000, 3_000, 6_000]);
+});
