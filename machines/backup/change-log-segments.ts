@@ -158,7 +158,7 @@ export function joinChain(start: ChainPoint, listed: readonly Segment[]): Joined
   };
 }
 
-function pointKey(revision: number, mark: string): string {
+export function pointKey(revision: number, mark: string): string {
   return `${revision}-${mark}`;
 }
 

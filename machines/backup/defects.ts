@@ -79,5 +79,5 @@ export function reportedTestOutcome({
 
 /** Tells whether an error code means that a backup is damaged, incomplete or cannot be opened. */
 export function isBackupDamage(code: string): boolean {
-  return code.startsWith('E2D_SNAPSHOT_') || code === 'E2D_CHAIN_BROKEN';
+  return code.startsWith('E2D_SNAPSHOT_') || code.startsWith('E2D_CHAIN_');
 }

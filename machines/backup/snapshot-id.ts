@@ -53,18 +53,26 @@ export function idInSource(id: string): string | null {
   return id.startsWith(copyPrefix) ? id.slice(copyPrefix.length) : null;
 }
 
+/** A branch of a forked backup is named by this many digits of one of its running hashes. */
+export const branchDigits = 8;
+
 /**
  * Returns `<id>@<revision>`, the name of a snapshot with its change log replayed up to a revision.
- * An e2d without continuous backup finds no snapshot of that name.
+ * An e2d without continuous backup finds no snapshot of that name. In a forked backup,
+ * `-<branch>` follows.
  */
-export function restorePointName(snapshotId: string, revision: number): string {
-  return `${snapshotId}@${revision}`;
+export function restorePointName(snapshotId: string, revision: number, branch?: string): string {
+  return `${snapshotId}@${revision}${branch === undefined ? '' : `-${branch}`}`;
 }
 
-/** Parses `<id>` or `<id>@<revision>`. `revision` is null for a plain snapshot id. */
+/** Parses `<id>` or a `restorePointName`. `revision` is null for a plain snapshot id. */
 export function parseRestorePointName(name: string) {
-  const [, id = name, revision] = /^(.+)@(\d{1,16})$/.exec(name) ?? [];
-  return { id, revision: revision === undefined ? null : Number(revision) };
+  const [, id = name, revision, branch] = /^(.+)@(\d{1,16})(?:-([0-9a-f]{8}))?$/.exec(name) ?? [];
+  return {
+    id,
+    revision: revision === undefined ? null : Number(revision),
+    ...(branch && { branch }),
+  };
 }
 
 /** Returns the random suffix of an id, which is enough to identify it within its lineage. */

@@ -9,6 +9,7 @@ import { encryptionGuards } from './encryption-guards.ts';
 import { etcdGuards } from './etcd-guards.ts';
 import { etcdRunGuards } from './etcd-run-guards.ts';
 import { exportGuards } from './export-guards.ts';
+import { forkGuards } from './fork-guards.ts';
 import { gateGuards } from './gate-guards.ts';
 import type { Guard } from './guard.ts';
 import { hashingGuards } from './hashing-guards.ts';
@@ -52,6 +53,7 @@ export const guards: readonly Guard[] = [
   ...etcdRunGuards,
   ...peerGuards,
   ...secretGuards,
+  ...forkGuards,
   ...gateGuards,
   ...hashingGuards,
   ...corpusGuards,

@@ -2,11 +2,15 @@ import { largest } from '../../largest.ts';
 import { type Candidates, candidatesFor, type SkippedSnapshot } from '../candidates.ts';
 import { lineageOfNodes } from '../copies.ts';
 import { type History, historiesOfLineage, historyOf } from '../histories.ts';
+import { lastLineages } from '../lineages.ts';
 import { branchRevision } from '../point-in-time.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { parseSnapshotId } from '../snapshot-id.ts';
 import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
 import { mayBeNewer } from '../stored-lineage.ts';
+import { hasSnapshot } from '../timeline.ts';
+import { type Branch, branchesOf } from './branches.ts';
+import { type Answer, chooseBranch } from './forks.ts';
 import {
   ambiguous,
   gapBefore,
@@ -17,6 +21,7 @@ import {
 } from './refusals.ts';
 import { compactedIn, newestIn } from './runs.ts';
 import type { Outcome, Refusal, Requester, RestorePlan, StoreContents } from './types.ts';
+import { refuseDiverged, refuseDoubtful, undoubted } from './unverified-end.ts';
 import {
   haveSameUsers,
   lowestId,
@@ -26,6 +31,7 @@ import {
   viewOf,
   whyUnusable,
   windowSizes,
+  withProvedJoins,
 } from './view.ts';
 
 type Snapshots = Pick<StoreContents, 'entries' | 'unknown'>;
@@ -91,8 +97,9 @@ export function planEndOfHistory(
     .filter((one) => one.lineage === lineage && mayBeNewer(one, first))
     .map(({ id, problem }) => ({ id, sentence: problem }));
   const blockingSnapshots = heir === undefined ? [...unread, ...withoutRecord(first, all)] : [];
+  const isLeft = heir !== undefined || !lastLineages(all.entries).includes(lineage);
   const plan = planSkipping(
-    { first, newer, doubts: blockingSnapshots },
+    { first, newer, doubts: blockingSnapshots, from, isLeft },
     { ...all, entries },
     requester,
   );
@@ -114,7 +121,7 @@ function withoutRecord(first: SnapshotEntry, { entries }: Snapshots): readonly S
     }));
 }
 
-interface SnapshotSelection {
+interface SnapshotSelection extends Pick<EndOptions, 'from' | 'isLeft'> {
   /** The newest usable snapshot. */
   readonly first: SnapshotEntry;
   readonly newer: readonly SkippedSnapshot[];
@@ -123,7 +130,7 @@ interface SnapshotSelection {
 }
 
 function planSkipping(
-  { first, newer, doubts }: SnapshotSelection,
+  { first, newer, doubts, ...named }: SnapshotSelection,
   contents: StoreContents,
   requester: Requester,
 ): Outcome {
@@ -139,9 +146,10 @@ function planSkipping(
     );
   const unusable = newer.flatMap((one) => entryOf(one) ?? []).filter(isE2dEntry);
   const plan = isE2dEntry(first)
-    ? planEndOf(first, contents, { requester, unusable })
+    ? planEndOf(first, contents, { ...named, requester, unusable })
     : snapshotOnlyPlan(first);
   if (plan.kind === 'unread') return plan;
+  if (plan.kind === 'refusal' && ['forked', 'unverified'].includes(plan.reason)) return plan;
   if (plan.kind === 'refusal')
     return { ...plan, ...(newer[0] && blockedBy(newer[0], plan.nearest)) };
   const skipped = newer.filter((one) => !isContainedIn(plan, entryOf(one), contents));
@@ -203,11 +211,15 @@ interface EndOptions {
   readonly requester: Requester;
   /** The newer snapshots that cannot be restored. Their change logs still count as stored. */
   readonly unusable: readonly E2dEntry[];
+  /** The snapshot that the request names. */
+  readonly from?: E2dEntry;
+  /** True if the cluster has continued in another history. */
+  readonly isLeft?: boolean;
 }
 
 /** Plans the newest stored revision of the history whose last usable snapshot is `newest`. */
 function planEndOf(newest: E2dEntry, contents: StoreContents, options: EndOptions): Outcome {
-  const { requester, unusable } = options;
+  const { unusable } = options;
   const fullHistory = historyOf(newest, contents.entries);
   const later = unusable.filter((entry) => !fullHistory.snapshots.includes(entry));
   const unlisted = later.filter(({ id }) => !contents.logs.has(id));
@@ -222,20 +234,96 @@ function planEndOf(newest: E2dEntry, contents: StoreContents, options: EndOption
     const listedFrom = contents.listedFrom.get(lineage);
     if (listedFrom === undefined || listedFrom > logsFrom)
       return { kind: 'unread', lineage, logsFrom };
-    const view = viewOf(history, contents, requester);
     // After a wrong clock, the listing also has older logs, which say nothing about the last one.
     const recent = snapshots.slice(0, size).flatMap(({ id }) => contents.logs.get(id) ?? []);
     if (!isLast && recent.filter((log) => newestIn(log) > 0).length < minLogs) continue;
-    const revision = Math.min(end, newestStored(newest, view, contents, requester));
-    const previous = snapshots[0] ?? newest;
-    const plan = planFor({ revision, previous, preferred: undefined, isPinned: false }, view);
-    if (plan !== null) {
-      const refused = conflictIn(plan, contents) ?? refuseLaterChanges(plan, later, contents);
-      return refused === null ? withGapWarning(plan, view) : { ...refused, revision };
-    }
-    if (isLast) return { ...refuseUnreachable(revision, view, contents), revision };
+    const outcome = planEnds({ history, contents }, { ...options, newest, end, later, isLast });
+    if (outcome !== null) return outcome;
   }
   throw new Error('The last window always includes every snapshot.');
+}
+
+interface EndSearch extends EndOptions {
+  readonly newest: E2dEntry;
+  /** The revision after which a restore discarded the history, or `Infinity`. */
+  readonly end: number;
+  /** The unusable snapshots of later histories. */
+  readonly later: readonly E2dEntry[];
+  /** True if all logs are listed. Until then, a search returns null instead of reporting a gap. */
+  readonly isLast: boolean;
+}
+
+function planEnds(stored: Branch, search: EndSearch): Outcome | null {
+  const { history } = stored;
+  const contents = search.isLeft ? undoubted(history, stored.contents) : stored.contents;
+  const branches = branchesOf({ history, contents }, search.requester);
+  if ('kind' in branches) return branches;
+  const { logs } = viewOf(history, contents, search.requester);
+  const isWhole = logs.every((log) => log === stored.contents.logs.get(log.start.snapshotId));
+  const listedUpTo = largest(
+    history.snapshots.flatMap(({ id }) => stored.contents.logs.get(id) ?? []).map(newestIn),
+    largest(history.snapshots.map(({ record }) => record.revision)),
+  );
+  // What this machine saw last may be among the changes that are left out.
+  const isExplained =
+    (branches.length > 1 || !isWhole) && (search.requester.lastSeen?.revision ?? 0) <= listedUpTo;
+  const requester = { ...search.requester, ...(isExplained && { lastSeen: undefined }) };
+  const answers: Answer[] = [];
+  for (const branch of branches) {
+    const outcome = planEndOfBranch(branch, { ...search, requester });
+    if (outcome === null || outcome.kind === 'unread') return outcome;
+    if (branches.length === 1) return withDoubtWarning(outcome, stored, search);
+    answers.push({ branch, outcome });
+  }
+  const meant = meantEnds(answers, search);
+  return chooseBranch(answers, { point: 'the latest revision', requester, meant });
+}
+
+/** S35: only a name, an earlier restore or a later ordinal selects a branch, and never a clock. */
+function meantEnds(answers: readonly Answer[], { from, end }: EndSearch): readonly Answer[] {
+  const ordinalOf = ({ branch }: Answer) => branch.history.snapshots[0]?.record.ordinal ?? 0;
+  const selected = answers.filter(({ branch, outcome }) =>
+    from ? hasSnapshot(branch.history, from) : outcome.revision === end,
+  );
+  const open = selected.length > 0 ? selected : answers;
+  return open.filter((answer) => ordinalOf(answer) === largest(open.map(ordinalOf)));
+}
+
+function planEndOfBranch(branch: Branch, search: EndSearch): Outcome | null {
+  const { history, contents } = branch;
+  const { requester, end, later, isLast, isLeft } = search;
+  const view = viewOf(history, contents, requester);
+  const [previous] = history.snapshots;
+  if (previous === undefined) throw new Error('A branch always has a snapshot.');
+  const newest = hasSnapshot(history, search.newest) ? search.newest : previous;
+  const revision = Math.min(end, newestStored(newest, view, contents, requester));
+  const plan = planFor({ revision, previous, preferred: undefined, isPinned: false }, view);
+  if (plan === null && !isLast) return null;
+  const proved = (outcome: RestorePlan | Refusal) =>
+    withProvedJoins({ ...outcome, revision }, view, contents);
+  if (plan === null) return proved(refuseUnreachable(revision, view, contents));
+  // A restore to this very revision has already accepted it.
+  const isSettled = isLeft || revision === end;
+  return proved(
+    conflictIn(plan, view) ??
+      refuseLaterChanges(plan, later, contents) ??
+      (isSettled
+        ? null
+        : (refuseDoubtful(plan, branch, requester) ?? refuseDiverged(plan, branch))) ??
+      withGapWarning(plan, view),
+  );
+}
+
+function withDoubtWarning(outcome: Outcome, stored: Branch, search: EndSearch): Outcome {
+  if (outcome.kind !== 'plan' || !search.isLeft) return outcome;
+  const { logs } = viewOf(stored.history, stored.contents, search.requester);
+  const [first, last] = [
+    (outcome.revision ?? 0) + 1,
+    Math.min(search.end, largest(logs.map(newestIn))),
+  ];
+  if (last < first) return outcome;
+  const warning = `This point leaves out the unverified ${revisions(first, last)}, which may belong to another history.`;
+  return { ...outcome, warnings: [...outcome.warnings, warning] };
 }
 
 function refuseUnreachable(revision: number, view: View, contents: StoreContents): Refusal {
@@ -301,13 +389,12 @@ export function orphanLogs({ lineage, snapshots }: History, { entries, logs }: S
  * S1: a segment that joins nothing may belong to the history that the cluster really had, so only
  * an operator may ignore it. S15: the segments that do join are offered first, as they lose least.
  */
-function conflictIn(
-  { entry, ranges, revision }: RestorePlan,
-  { logs }: StoreContents,
-): Refusal | null {
+function conflictIn({ entry, ranges, revision }: RestorePlan, { logs }: View): Refusal | null {
   if (entry.kind !== 'e2d' || revision === null) return null;
   const conflicts = ranges
-    .flatMap(({ snapshotId }) => logs.get(snapshotId)?.breaks ?? [])
+    .flatMap(
+      ({ snapshotId }) => logs.find(({ start }) => start.snapshotId === snapshotId)?.breaks ?? [],
+    )
     .filter(
       ({ kind, from, to }) => kind !== 'missing' && to > entry.record.revision && from <= revision,
     );

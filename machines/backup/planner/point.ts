@@ -1,14 +1,27 @@
 import type { History } from '../histories.ts';
-import { describePointInTime, isBefore, type PointInTime } from '../point-in-time.ts';
+import { describePointInTime, isBefore } from '../point-in-time.ts';
 import type { E2dEntry } from '../snapshot-order.ts';
+import { hasSnapshot } from '../timeline.ts';
+import { type Branch, branchesOf, decidingSnapshots } from './branches.ts';
 import { clockPeriodsOf, periodAt } from './clock-periods.ts';
+import { withoutDiverged } from './doubts.ts';
+import { type Answer, chooseBranch } from './forks.ts';
 import { gapBefore, nearestPoints, refusePoint, unusableReason } from './refusals.ts';
 import { type Bounds, boundsAt, logsForTime } from './time.ts';
-import type { Outcome, Refusal, Requester, StoreContents } from './types.ts';
-import { lowestId, minLogs, planFor, type View, viewOf, whyUnusable, windowSizes } from './view.ts';
+import type { Outcome, Refusal, Requester, RestoreRequest, StoreContents } from './types.ts';
+import {
+  lowestId,
+  minLogs,
+  planFor,
+  type View,
+  viewOf,
+  whyUnusable,
+  windowSizes,
+  withProvedJoins,
+} from './view.ts';
 
 /** A revision or a time to restore. With `from`, it is in the history of that snapshot. */
-export type Point = Exclude<PointInTime, { kind: 'latest' }> & { readonly from?: string };
+export type Point = Exclude<RestoreRequest, { kind: 'latest' | 'snapshot' }>;
 
 /** Plans a revision or a time within one history. */
 export function planPoint(
@@ -33,8 +46,8 @@ export function planPoint(
       return { kind: 'unread', lineage: history.lineage, logsFrom: lowestId(unlisted) };
     }
     if (unlisted.length > 0) return { kind: 'unread', logsOf: unlisted };
-    outcome = planInView(point, previous, viewOf(history, contents, requester), contents);
-    if (outcome.kind !== 'refusal') return outcome;
+    outcome = planInBranches(point, earlier, { history, contents }, requester);
+    if (outcome.kind !== 'refusal' || outcome.reason === 'forked') return outcome;
   }
   if (outcome?.kind !== 'refusal') throw new Error('There is always at least one window.');
   const blocker = whyUnusable(previous, requester);
@@ -56,6 +69,55 @@ function snapshotsBefore(point: Point, history: History, contents: StoreContents
   return history.snapshots.filter(
     (entry) => isBefore(entry, point) || entry.record.revision < start,
   );
+}
+
+function planInBranches(
+  point: Point,
+  earlier: readonly E2dEntry[],
+  whole: Branch,
+  requester: Requester,
+): Outcome {
+  const named = whole.history.snapshots.filter((entry) => isNamed(entry, point, whole.contents));
+  const compared = [...decidingSnapshots(earlier, whole.contents), ...named];
+  const branches = branchesOf(whole, requester, compared);
+  if ('kind' in branches) return branches;
+  const answers: Answer[] = [];
+  for (const branch of branches) {
+    const { history, contents } = branch;
+    const view = viewOf(history, contents, requester);
+    const previous = earlier.find((entry) => hasSnapshot(history, entry));
+    const found = previous
+      ? planInView(point, previous, view, contents)
+      : refuseBeforeFirstSnapshot(point, view);
+    const outcome = withProvedJoins(found, view, contents);
+    if (outcome.kind === 'unread') return outcome;
+    if (branches.length === 1 && point.branch === undefined) return outcome;
+    answers.push({ branch, outcome });
+  }
+  const selected = answers.filter((answer) => isSelected(answer, point));
+  const pointText = describePointInTime(point);
+  if (selected.length === 0) {
+    const why = `the backup store lists no branch ${point.branch}, or only a part of it.`;
+    return refusePoint('gap', { point: pointText, why });
+  }
+  const plans = selected.filter(({ outcome }) => outcome.kind === 'plan');
+  const meant = plans.length > 0 ? plans : selected.slice(0, 1);
+  return chooseBranch(answers, { point: pointText, requester, meant });
+}
+
+function isSelected(answer: Answer, { from, branch }: Point): boolean {
+  const { history, contents } = answer.branch;
+  if (branch === undefined) return from === undefined || hasSnapshot(history, { id: from });
+  const logs = history.snapshots.flatMap(({ id }) => contents.logs.get(id) ?? []);
+  const ranges = answer.outcome.kind === 'plan' ? answer.outcome.ranges : [];
+  const chains = [...logs.map(withoutDiverged), ...ranges.map(({ chain }) => chain)];
+  return chains.some(({ points }) => points.some(({ mark }) => mark.startsWith(branch)));
+}
+
+/** Tells whether a snapshot's log has the branch of a request, or else whether it was named. */
+function isNamed({ id }: E2dEntry, { from, branch }: Point, { logs }: StoreContents): boolean {
+  if (branch === undefined) return id === from;
+  return logs.get(id)?.listed.some(({ after }) => after.startsWith(branch)) === true;
 }
 
 function planInView(

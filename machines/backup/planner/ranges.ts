@@ -1,8 +1,10 @@
 import { largest } from '../../largest.ts';
 import type { History } from '../histories.ts';
 import { takenAtMs } from '../snapshot-order.ts';
+import type { Branch } from './branches.ts';
 import type { Gap } from './changes.ts';
 import { type ClockPeriod, clockPeriodsOf, isSteady, timeWindows } from './clock-periods.ts';
+import { pointOf } from './forks.ts';
 import { selectsByRevision } from './plan-restore.ts';
 import { compactedIn, newestIn, type ReplayPath, replayPathFrom } from './runs.ts';
 import { lastRecorded } from './time.ts';
@@ -28,6 +30,25 @@ export interface RestorableRange {
   readonly selectBy: 'revision' | 'snapshotAndRevision' | 'snapshot';
   /** True if no time selects these revisions, for example because a clock was wrong. */
   readonly isUndated?: true;
+  /** In a forked backup, the branch to name together with the snapshot and the revision. */
+  readonly branch?: string;
+}
+
+/** Like `rangesOf`, with separate ranges for each branch of a forked history. */
+export function rangesOfBranches(
+  branches: readonly Branch[],
+  requester: Requester,
+): readonly RestorableRange[] {
+  const ranges = branches.flatMap(({ history, contents }) =>
+    rangesOf(history, contents, requester).map((range): RestorableRange => {
+      const entry = history.snapshots.find(({ id }) => id === range.snapshotId);
+      if (branches.length === 1 || !entry || range.selectBy === 'snapshot') return range;
+      const view = viewOf(history, contents, requester);
+      const { branch } = pointOf(replayPathFrom(entry, view, range.toRevision));
+      return { ...range, selectBy: 'snapshotAndRevision', ...(branch && { branch }) };
+    }),
+  );
+  return [...new Map(ranges.map((range) => [JSON.stringify(range), range])).values()];
 }
 
 /** Returns the restorable ranges of a history whose logs have all been listed, oldest first. */
@@ -44,7 +65,7 @@ export function rangesOf(
     const { lineage, revision, revisionAtMost: fromRevision = revision } = entry.record;
     const last = ranges.at(-1);
     if (last?.selectBy !== 'snapshot' && revision <= (last?.toRevision ?? 0)) continue;
-    const path = replayPathFrom(entry, view.runs);
+    const path = replayPathFrom(entry, view);
     const toRevision = path.revision;
     const toMs = lastRecordedAt.get(toRevision) ?? takenAtMs(entry);
     const range = { lineage, snapshotId: entry.id, toRevision, toMs };

@@ -42,16 +42,17 @@ export function unusableReason(
 
 /** Finds the last restorable revision up to `atMost`, and the first one from `atLeast` on. */
 export function nearestPoints(
-  { bases, runs, history }: View,
+  view: View,
   { atMost, atLeast }: { readonly atMost: number; readonly atLeast: number },
 ): readonly RestorePoint[] {
+  const { bases, history } = view;
   const [before] = bases
-    .map((entry) => replayPathFrom(entry, runs, atMost))
+    .map((entry) => replayPathFrom(entry, view, atMost))
     .filter(({ revision }) => revision <= atMost)
     .sort((a, b) => b.revision - a.revision);
   const [after = history.heir && { entry: history.heir, revision: history.heir.record.revision }] =
     bases
-      .map((entry) => replayPathFrom(entry, runs, atLeast))
+      .map((entry) => replayPathFrom(entry, view, atLeast))
       .filter(({ revision }) => revision >= atLeast)
       .sort((a, b) => a.revision - b.revision);
   return [before, after].flatMap((point) =>
@@ -78,7 +79,7 @@ export function gapBefore(
 function describeGap(
   reached: number,
   wanted: number,
-  { logs, history }: View,
+  { logs, history, runs }: View,
   isKnownToExist: boolean,
 ): string {
   const conflict = logs
@@ -87,6 +88,8 @@ function describeGap(
   if (conflict !== undefined) {
     return `the backup store holds conflicting changes for ${revisions(conflict.from, conflict.to)}`;
   }
+  if (runs.some(({ first, last }) => first <= reached + 1 && reached < last))
+    return `nothing proves that the changes after revision ${reached} continue a usable snapshot`;
   const lastMissing = [
     ...logs.flatMap(({ listed }) => listed.map(({ first }) => first - 1)),
     ...history.snapshots.map(({ record }) => record.revision),

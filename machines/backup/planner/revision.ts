@@ -2,6 +2,7 @@ import type { History } from '../histories.ts';
 import { restorePointName } from '../snapshot-id.ts';
 import { isE2dEntry } from '../snapshot-order.ts';
 import { isReusedByOtherCluster, lastRevisionOf, maySpan } from '../timeline.ts';
+import { Comparer } from './comparer.ts';
 import { planPoint } from './point.ts';
 import { refusePoint } from './refusals.ts';
 import type { Outcome, Requester, RestorePlan, StoreContents, Unread } from './types.ts';
@@ -26,9 +27,16 @@ export function planRevision(
   const pending = outcomes.find(({ kind }) => kind === 'unread');
   if (pending !== undefined) return pending;
   const [[history], [latest]] = [spanning, outcomes];
-  const plans = outcomes.filter((one) => one.kind === 'plan');
+  // The unverified end of an earlier history is most likely the start of the next one.
+  const plans = outcomes
+    .filter((one) => one.kind === 'plan')
+    .filter((one) => one === latest || !one.isDoubtful);
+  const fork = outcomes.find((one) => one.kind === 'refusal' && one.reason === 'forked');
   if (history === undefined || latest === undefined || plans.length === 0) return latest ?? null;
-  const points = plans.flatMap(({ entry }) => (isE2dEntry(entry) ? [{ entry, revision }] : []));
+  const points = plans.flatMap(({ entry, branch }) =>
+    isE2dEntry(entry) ? [{ entry, revision, ...(branch && { branch }) }] : [],
+  );
+  if (fork?.kind === 'refusal') return { ...fork, nearest: [...points, ...fork.nearest] };
   const refuse = (why: string) =>
     refusePoint('ambiguous', { point: `revision ${revision}`, why }, points);
   const sources = points
@@ -44,11 +52,9 @@ export function planRevision(
   if (points[0] !== undefined && isReusedByOtherCluster(points[0], timeline)) {
     return refuse(`it is only in ${sources}, from before the cluster was replaced.`);
   }
-  const names = new Set(plans.map(stateNameOf));
-  if (names.size > 1) {
-    const uncompared = plans.filter((plan) => !contents.states?.has(stateNameOf(plan)));
-    if (uncompared.length > 0) return { kind: 'unread', statesOf: uncompared };
-    const digests = new Set([...names].map((name) => contents.states?.get(name)));
+  if (plans.length > 1) {
+    const digests = storedDigests(plans, contents) ?? rebuiltDigests(plans, contents);
+    if ('kind' in digests) return digests;
     if (digests.has(null)) return refuse(`it is in ${sources}, and they cannot be compared.`);
     if (digests.size > 1)
       return refuse(`the cluster had different data at it in ${sources}. The latest is first.`);
@@ -56,12 +62,34 @@ export function planRevision(
   return history === timeline[0] ? latest : withOrigin(latest, history);
 }
 
+type Digests = ReadonlySet<string | null> | Unread;
+
+/** Returns the digests that etcd had at these points, or null unless all of them are stored. */
+function storedDigests(plans: readonly RestorePlan[], contents: StoreContents): Digests | null {
+  const comparer = new Comparer(contents);
+  const values = plans.flatMap(({ entry, ranges, revision }) => {
+    if (!isE2dEntry(entry) || entry.record.digests === undefined) return [];
+    const digest = comparer.digestAt({ entry, range: ranges.at(-1) }, revision ?? 0);
+    return typeof digest === 'object' ? [digest.value] : [];
+  });
+  return comparer.unread ?? (values.length === plans.length ? new Set(values) : null);
+}
+
+/** Without stored digests, as in the backups of earlier releases, all keys have to be read. */
+function rebuiltDigests(plans: readonly RestorePlan[], { states }: StoreContents): Digests {
+  const names = new Set(plans.map(stateNameOf));
+  if (names.size === 1) return names;
+  const statesOf = plans.filter((plan) => !states?.has(stateNameOf(plan)));
+  if (statesOf.length > 0) return { kind: 'unread', statesOf };
+  return new Set([...names].map((name) => states?.get(name) ?? null));
+}
+
 /** Plans with the same name restore the same keys. A crash loop stores one state many times. */
-export function stateNameOf({ entry, ranges, revision }: RestorePlan): string {
+export function stateNameOf({ entry, ranges, revision, branch }: RestorePlan): string {
   const known = isE2dEntry(entry) && ranges.length === 0 ? entry.record.hashKv : null;
   return known?.revision === revision
     ? `${revision} ${known.compactRevision} ${known.hash}`
-    : restorePointName(entry.id, revision ?? 0);
+    : restorePointName(entry.id, revision ?? 0, branch);
 }
 
 /** Asks for the logs that show where these histories end. */

@@ -1,12 +1,16 @@
 import { type JoinedChain, joinChain } from '../change-log-segments.ts';
 import type { E2dEntry } from '../snapshot-order.ts';
+import type { Comparer } from './comparer.ts';
+import { doubtfulIn, withoutDiverged } from './doubts.ts';
 import type { ChangeLog, ChangeRange } from './types.ts';
 
 /** Splits a change log at its gaps into runs of consecutive revisions. */
 export function runsOf(
-  log: ChangeLog,
+  stored: ChangeLog,
   brokenSegments?: ReadonlySet<string>,
 ): readonly ChangeRange[] {
+  const log = withoutDiverged(stored);
+  const doubtful = doubtfulIn(log);
   const { snapshotId } = log.start;
   const runs: ChangeRange[] = [];
   const listed = log.listed.filter(({ key }) => !brokenSegments?.has(key));
@@ -15,7 +19,9 @@ export function runsOf(
   let first = log.start.revision + 1;
   for (;;) {
     const last = chain.end.revision;
-    if (last >= first) runs.push({ snapshotId, chain, first, last });
+    const doubtfulFrom = chain.segments.find((segment) => doubtful.has(segment))?.first;
+    if (last >= first)
+      runs.push({ snapshotId, chain, first, last, ...(doubtfulFrom && { doubtfulFrom }) });
     // Once two histories share a log, nothing shows which of them a later run belongs to.
     if (chain.breaks.some(({ kind }) => kind !== 'missing')) return runs;
     const rest = listed.filter((segment) => segment.first > last + 1);
@@ -33,12 +39,22 @@ export interface ReplayPath {
   readonly revision: number;
 }
 
+/** S35: tells whether a path replays changes that may belong to another history. */
+export function isDoubtful({ ranges }: Pick<ReplayPath, 'ranges'>): boolean {
+  return ranges.some(({ doubtfulFrom = Infinity, last }) => doubtfulFrom <= last);
+}
+
 export function replayPathFrom(
   entry: E2dEntry,
-  runs: readonly ChangeRange[],
+  { runs, comparer }: { readonly runs: readonly ChangeRange[]; readonly comparer?: Comparer },
   upTo = Infinity,
 ): ReplayPath {
-  const ranges = rangesAfter(entry.record, runs, upTo);
+  const ranges = rangesAfter(
+    entry.record,
+    runs,
+    upTo,
+    (range, next) => comparer?.mayJoin({ entry, range }, next) ?? true,
+  );
   return { entry, ranges, revision: ranges.at(-1)?.last ?? entry.record.revision };
 }
 
@@ -47,16 +63,20 @@ export function rangesAfter(
   snapshot: { readonly id: string; readonly revision: number },
   runs: readonly ChangeRange[],
   upTo: number,
+  mayJoin: (previous: ChangeRange | undefined, next: ChangeRange) => boolean = () => true,
 ): readonly ChangeRange[] {
   const ranges: ChangeRange[] = [];
   for (let { revision } = snapshot; revision < upTo; ) {
     const first = revision + 1;
-    const usable = runs.filter((run) => run.first <= first && run.last >= first);
-    const ownRun = usable.find(({ snapshotId }) => snapshotId === snapshot.id);
-    const run = ownRun ?? usable.toSorted((a, b) => b.last - a.last)[0];
-    if (run === undefined) break;
-    revision = Math.min(run.last, upTo);
-    ranges.push({ ...run, first, last: revision });
+    const isOwn = ({ snapshotId }: ChangeRange) => Number(snapshotId === snapshot.id);
+    const next = runs
+      .filter((run) => run.first <= first && run.last >= first)
+      .sort((a, b) => isOwn(b) - isOwn(a) || b.last - a.last)
+      .map((run) => ({ ...run, first, last: Math.min(run.last, upTo) }))
+      .find((range) => mayJoin(ranges.at(-1), range));
+    if (next === undefined) break;
+    revision = next.last;
+    ranges.push(next);
   }
   return ranges;
 }

@@ -1,6 +1,7 @@
 import type { SkippedSnapshot } from '../candidates.ts';
-import type { JoinedChain, Segment, WriteTimeRange } from '../change-log-segments.ts';
+import type { ChainPoint, JoinedChain, Segment, WriteTimeRange } from '../change-log-segments.ts';
 import type { CoverageRecord } from '../coverage-records.ts';
+import type { DigestRange } from '../digests.ts';
 import type { RestoringNodes } from '../owners.ts';
 import type { PointInTime } from '../point-in-time.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../snapshot-entry.ts';
@@ -17,6 +18,8 @@ export interface ChangeLog extends JoinedChain {
   readonly listed: readonly Segment[];
   /** Records of idle periods, user changes and gaps, which the segments cannot show. */
   readonly coverage: readonly CoverageRecord[];
+  /** Points that have no `verified` record, but that the footer of a segment clears of doubt. */
+  readonly cleared?: readonly ChainPoint[];
 }
 
 /**
@@ -35,12 +38,27 @@ export interface StoreContents {
   readonly times: ReadonlyMap<string, readonly WriteTimeRange[]>;
   /** A digest of the keys that a plan restores, by `stateNameOf`. Null if they cannot be read. */
   readonly states?: ReadonlyMap<string, string | null>;
+  /** Opens the digests in a snapshot's record. Null if it has none, or they cannot be opened. */
+  readonly digestsOf?: (entry: E2dEntry) => DigestRange | null;
+  /** By `Probe.name`. */
+  readonly probed?: ReadonlyMap<string, ProbeResult>;
 }
+
+/** Asks for etcd's digest, or for the running hash, at one revision of a segment. */
+export interface Probe extends Pick<ChangeRange, 'snapshotId' | 'chain'> {
+  readonly name: string;
+  readonly kind: 'digest' | 'mark';
+  readonly segment: Segment;
+  readonly revision: number;
+}
+
+/** The value, or why there is none. `lost` means that its object is missing or damaged. */
+export type ProbeResult = { readonly value: string } | 'earlierRelease' | 'unverified' | 'lost';
 
 export type RestoreRequest =
   | { readonly kind: 'snapshot'; readonly id: string }
   /** With `from`, the point is in the history of the snapshot with that id. */
-  | (PointInTime & { readonly from?: string });
+  | (PointInTime & { readonly from?: string; readonly branch?: string | undefined });
 
 /** The newest backup that a machine has seen in the store, or the one it was restored from. */
 interface LastSeen {
@@ -76,6 +94,8 @@ export interface ChangeRange {
   readonly chain: JoinedChain;
   readonly first: number;
   readonly last: number;
+  /** S35: the first revision of `chain` that may belong to another history. */
+  readonly doubtfulFrom?: number;
 }
 
 /** One whole segment. */
@@ -96,16 +116,33 @@ export interface RestorePlan {
   /** Newer snapshots that cannot be used, and whose writes the plan may lack. */
   readonly skipped: readonly SkippedSnapshot[];
   readonly warnings: readonly string[];
+  /** S35: it replays changes that may belong to another history. */
+  readonly isDoubtful?: true;
+  /** See `RestorePoint.branch`. */
+  readonly branch?: string;
+  /** In a forked backup, the ends of the branches that do not have this point. */
+  readonly rivals?: readonly RestorePoint[];
 }
 
 export interface RestorePoint {
   readonly entry: E2dEntry;
   readonly revision: number;
+  /** In a forked backup, the start of a running hash that only the point's branches have. */
+  readonly branch?: string;
 }
 
 export interface Refusal {
   readonly kind: 'refusal';
-  readonly reason: 'gap' | 'notCovered' | 'noSnapshot' | 'ambiguous' | 'key' | 'newer' | 'damaged';
+  readonly reason:
+    | 'gap'
+    | 'notCovered'
+    | 'noSnapshot'
+    | 'ambiguous'
+    | 'key'
+    | 'newer'
+    | 'damaged'
+    | 'forked'
+    | 'unverified';
   readonly message: string;
   /** The requested point and why it is out of reach, for a caller that words its own message. */
   readonly unreachable?: { readonly point: string; readonly why: string };
@@ -117,6 +154,7 @@ export interface Refusal {
 
 /** A part of the store that the planner needs to see before it can answer. */
 export type Unread =
+  | { readonly kind: 'unread'; readonly probes: readonly Probe[] }
   | { readonly kind: 'unread'; readonly logsOf: readonly E2dEntry[] }
   | { readonly kind: 'unread'; readonly lineage: string; readonly logsFrom: string }
   | { readonly kind: 'unread'; readonly statesOf: readonly RestorePlan[] }

@@ -1,8 +1,17 @@
 import { snapshotBlocker } from '../candidates.ts';
 import type { History } from '../histories.ts';
-import type { E2dEntry } from '../snapshot-order.ts';
-import { type ReplayPath, replayPathFrom, runsOf } from './runs.ts';
-import type { ChangeLog, ChangeRange, Requester, RestorePlan, StoreContents } from './types.ts';
+import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
+import { Comparer } from './comparer.ts';
+import { withoutDiverged } from './doubts.ts';
+import { isDoubtful, type ReplayPath, replayPathFrom, runsOf } from './runs.ts';
+import type {
+  ChangeLog,
+  ChangeRange,
+  Outcome,
+  Requester,
+  RestorePlan,
+  StoreContents,
+} from './types.ts';
 
 /** The part of one history that has been listed, and what the requester can use of it. */
 export interface View {
@@ -12,6 +21,8 @@ export interface View {
   readonly logs: readonly ChangeLog[];
   /** The runs of the logs that can be decrypted here. */
   readonly runs: readonly ChangeRange[];
+  /** Rules out the joins that are known to be unproved. See `withProvedJoins`. */
+  readonly comparer?: Comparer;
 }
 
 export function viewOf(history: History, contents: StoreContents, requester: Requester): View {
@@ -21,9 +32,24 @@ export function viewOf(history: History, contents: StoreContents, requester: Req
   return {
     history,
     bases: history.snapshots.filter((entry) => whyUnusable(entry, requester) === null),
-    logs: logsOf(history.snapshots),
+    logs: logsOf(history.snapshots).map(withoutDiverged),
+    comparer: new Comparer(contents),
     runs: logsOf(readable).flatMap((log) => runsOf(log, requester.brokenSegments)),
   };
+}
+
+/** S35: holds an answer back until the digests at the joints of its restore points are read. */
+export function withProvedJoins(
+  outcome: Outcome,
+  { runs }: View,
+  contents: StoreContents,
+): Outcome {
+  if (outcome.kind === 'unread') return outcome;
+  const comparer = new Comparer(contents);
+  for (const { entry, revision } of outcome.kind === 'plan' ? [outcome] : outcome.nearest) {
+    if (isE2dEntry(entry)) replayPathFrom(entry, { runs, comparer }, revision ?? 0);
+  }
+  return comparer.unread ?? outcome;
 }
 
 export function hasKeyFor({ record }: E2dEntry, { keyIds }: Requester): boolean {
@@ -52,13 +78,14 @@ export function planFor(target: Target, view: View): RestorePlan | null {
   const { snapshots } = view.history;
   const earlier = new Set(snapshots.slice(snapshots.indexOf(previous)));
   const rank = ({ entry, ranges }: ReplayPath) =>
-    (entry.id === preferred ? 8 : 0) +
+    (entry.id === preferred ? 16 : 0) +
+    (isDoubtful({ ranges }) ? 0 : 8) +
     (haveSameUsers(entry, previous) ? 4 : 0) +
     (earlier.has(entry) ? 2 : 0) +
     // A snapshot's own log is tied to it by a running hash.
     (ranges.every(({ snapshotId }) => snapshotId === entry.id) ? 1 : 0);
   const [best] = view.bases
-    .map((entry) => replayPathFrom(entry, view.runs, revision))
+    .map((entry) => replayPathFrom(entry, view, revision))
     .filter((path) => path.revision === revision)
     .sort((a, b) => rank(b) - rank(a));
   if (best === undefined) return null;
@@ -70,7 +97,10 @@ export function planFor(target: Target, view: View): RestorePlan | null {
   const failure = best.ranges.length > 0 ? best.entry.proof?.withoutChanges : undefined;
   if (failure !== undefined)
     warnings.push(`The last restore test of these changes failed: ${failure}`);
-  return { kind: 'plan', ...best, isPinned, skipped: [], warnings };
+  const plan = { kind: 'plan', ...best, isPinned, skipped: [], warnings } as const;
+  if (!isDoubtful(best)) return plan;
+  const doubt = `Revision ${revision} is unverified: e2d stored it before it could compare etcd with the backup. If the cluster had been reverted just before, this data never existed.`;
+  return { ...plan, isDoubtful: true, warnings: [...warnings, doubt] };
 }
 
 /** Compares the etcd users and roles of two snapshots. True if either does not record them. */

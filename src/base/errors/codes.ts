@@ -63,6 +63,17 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
     sentence: 'The change log ends or has a gap before the requested restore point.',
     remedy: 'Restore to the last revision that the message names, or use a newer snapshot.',
   },
+  E2D_CHAIN_FORKED: {
+    exit: 1,
+    sentence: 'The backup has two histories, usually because the cluster was reverted.',
+    remedy: 'Compare the restore points that the message names, and restore one by its name.',
+  },
+  E2D_CHAIN_UNVERIFIED: {
+    exit: 1,
+    sentence: 'The last changes were stored before e2d had compared etcd with the backup.',
+    remedy:
+      'Restore the last verified point. If the cluster was not reverted, restore the unverified end.',
+  },
   E2D_BUNDLE_INVALID: {
     exit: 2,
     sentence: 'The incident bundle is damaged, too large, or in an unknown format.',

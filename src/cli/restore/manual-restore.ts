@@ -59,7 +59,8 @@ async function restoreFrom(
     })
     .finally(() => progress.end());
   const { id, revision } = fetched.facts;
-  const name = fetched.changesUpTo === null ? id : restorePointName(id, revision);
+  const branch = source.kind === 'store' ? source.plan.branch : undefined;
+  const name = fetched.changesUpTo === null ? id : restorePointName(id, revision, branch);
   const pinned = source.kind === 'file' ? invocation : pinnedTo(name, invocation);
   const nowMs = systemClock.wallTime().getTime();
   const preview = renderPreview({ fetched, restore, memberPlan, config, binaries, nowMs });

@@ -26,7 +26,8 @@ export function requestOf(invocation: Invocation, { listing }: BackupReader): Re
   const named = parseRestoreRequest(argument, listing.entries);
   if (fromFlags === null) return named;
   const from = named.kind === 'snapshot' ? named.id : named.from;
-  return from === undefined ? fromFlags : { ...fromFlags, from };
+  const branch = 'branch' in named && { branch: named.branch };
+  return from === undefined ? fromFlags : { ...fromFlags, from, ...branch };
 }
 
 /** Pins a command to one restore point, so that running it later does not pick a newer one. */

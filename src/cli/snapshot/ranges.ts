@@ -1,8 +1,9 @@
 import { type History, historiesOfLineage } from '../../../machines/backup/histories.ts';
+import type { Branch } from '../../../machines/backup/planner/branches.ts';
 import {
   continuityOf,
   type RestorableRange,
-  rangesOf,
+  rangesOfBranches,
 } from '../../../machines/backup/planner/ranges.ts';
 import { revisions } from '../../../machines/backup/planner/refusals.ts';
 import type { Requester, StoreContents } from '../../../machines/backup/planner/types.ts';
@@ -40,7 +41,9 @@ export async function listRanges(session: StoreSession, invocation: Invocation):
   );
   const context = { backup, requester, latestMs: systemClock.wallTime().getTime() + clockSkewMs };
   const accepted: RestorableRange[] = [];
-  for (const range of histories.flatMap((one) => rangesOf(one, backup.contents, requester)))
+  const branches: (readonly Branch[])[] = [];
+  for (const history of histories) branches.push(await backup.branches(history, requester));
+  for (const range of branches.flatMap((one) => rangesOfBranches(one, requester)))
     accepted.push(await withAcceptedTimes(range, context));
   const ranges = accepted
     .sort((a, b) => b.fromMs - a.fromMs)
@@ -66,7 +69,7 @@ export async function listRanges(session: StoreSession, invocation: Invocation):
   );
   const notes = [
     ...gaps.map(describeGap),
-    ...histories.flatMap((history) => gapNotes(history, backup.contents, requester)),
+    ...branches.flat().flatMap(({ history, contents }) => gapNotes(history, contents, requester)),
     ...ranges.filter(({ selectBy }) => selectBy === 'snapshotAndRevision').map(ambiguityNote),
     ...(ranges.some(({ selectBy }) => selectBy === 'snapshot') ? [snapshotOnlyNote] : []),
     ...(ranges.some(({ isUndated }) => isUndated) ? [undatedNote] : []),
@@ -98,7 +101,7 @@ const undatedNote =
 function ambiguityNote(range: Omit<RestorableRange, 'fromMs' | 'toMs'>): string {
   return (
     `Revisions ${range.fromRevision} to ${range.toRevision} can also mean another history. To ` +
-    `select one from this range, pass ${range.snapshotId}@REVISION.`
+    `select one from this range, pass ${range.snapshotId}@REVISION${range.branch ? `-${range.branch}` : ''}.`
   );
 }
 

@@ -1,4 +1,5 @@
 import type { RestoringNodes } from '../../../machines/backup/owners.ts';
+import { withoutDiverged } from '../../../machines/backup/planner/doubts.ts';
 import { newestIn } from '../../../machines/backup/planner/runs.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
@@ -41,12 +42,12 @@ export async function bestPointFor(
 
 /** S15: returns the newer restorable points that a plan gives up. */
 export function pointsGivenUp(
-  { entry, revision }: RestorePlan,
+  { entry, revision, branch }: RestorePlan,
   backup: BackupReader,
   report: StatusReport | null,
 ): Promise<readonly RestorablePoint[]> {
   const stored = entry.kind === 'e2d' ? entry.record.revision : null;
-  const chosen = { entry, revision: revision ?? stored };
+  const chosen = { entry, revision: revision ?? stored, branch };
   return newerRestorablePoints(chosen, backup, requesterOf(report, backup));
 }
 
@@ -74,7 +75,7 @@ export async function laterChangesWarnings(
   backup: BackupReader,
 ): Promise<readonly string[]> {
   if (revision !== null || entry.kind !== 'e2d') return [];
-  const newest = newestIn(await backup.logOf(entry));
+  const newest = newestIn(withoutDiverged(await backup.logOf(entry)));
   if (newest <= entry.record.revision) return [];
   return [
     `The backup store has later changes, up to revision ${newest}, that this snapshot does not ` +

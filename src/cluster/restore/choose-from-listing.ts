@@ -67,7 +67,10 @@ export async function chooseFromListing(
     if (!(error instanceof E2dError) || !isBackupDamage(error.code)) throw error;
     // A cluster that serves loses nothing, and an automatic restore already names the best point.
     const isAnswered =
-      (restoreRequest === null || error instanceof DigestError) && error.restorePoints.length > 0;
+      error.restorePoints.length > 0 &&
+      (restoreRequest === null ||
+        error instanceof DigestError ||
+        ['E2D_CHAIN_FORKED', 'E2D_CHAIN_UNVERIFIED'].includes(error.code));
     if (restoreRequest?.kind === 'goBack' || isAnswered) throw error;
     // The advice must not hide the error if the backup store fails too.
     throw await withBestPoint(error, restoreRequest, deps).catch(() => error);
@@ -144,10 +147,12 @@ async function chooseAndVerify(
       !(error instanceof BrokenChangeLogError)
     )
       throw error;
-    const { id } = lastPlan.entry;
+    const [{ id }, branch] = [lastPlan.entry, lastPlan.branch];
     throw await deps.failure.explain(error, lastPlan, async (revision) => {
       const earlier: RestoreRequest =
-        revision === null ? { kind: 'snapshot', id } : { kind: 'revision', revision, from: id };
+        revision === null
+          ? { kind: 'snapshot', id }
+          : { kind: 'revision', revision, from: id, branch };
       return runWithPlan(backup, { request: earlier, seeker: requester }, async (plan) => {
         await deps.admit({ ...plan, isPinned: false });
         return nameOfPlan(plan);
@@ -209,8 +214,31 @@ export async function findUsableSnapshot(deps: ListingDeps): Promise<string | nu
   }
 }
 
-/** S4: returns the query for what the coordinator has pinned. The caller compares the hash. */
-export function queryForPinned({ id, sha256, revision }: Choice, backup: BackupReader): Query {
+/**
+ * S4: fetches what the coordinator has pinned. If several branches have its revision, the pinned
+ * hash tells them apart. The caller compares the hash of the result.
+ */
+export async function fetchPinned<Fetched extends Pick<Choice, 'sha256'>>(
+  pinned: Choice,
+  backup: BackupReader,
+  fetch: (plan: RestorePlan) => Promise<Fetched>,
+): Promise<Fetched> {
+  const query = queryForPinned(pinned, backup);
+  const outcome = await backup.plan(query.request, query.seeker);
+  const isForked = outcome.kind === 'refusal' && outcome.reason === 'forked';
+  for (const { revision, branch } of isForked ? outcome.nearest : []) {
+    const request = { kind: 'revision', revision, from: pinned.id, branch } as const;
+    try {
+      const fetched = await runWithPlan(backup, { ...query, request }, fetch);
+      if (fetched.sha256 === pinned.sha256) return fetched;
+    } catch (error) {
+      if (!(error instanceof E2dError) || !isBackupDamage(error.code)) throw error;
+    }
+  }
+  return runWithPlan(backup, query, fetch);
+}
+
+function queryForPinned({ id, sha256, revision }: Choice, backup: BackupReader): Query {
   const entry = findEntry(backup.listing.entries, id);
   const isSnapshotOnly = entry.kind !== 'e2d' || entry.record.content.sha256 === sha256;
   const request: RestoreRequest = isSnapshotOnly

@@ -9,11 +9,10 @@ import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts
 import { readDataEnd } from '../../adapters/etcd/data-dir/data-end.ts';
 import { readOwner } from '../../adapters/etcd/data-dir/wal-owner.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
-import { runWithPlan } from '../backup/change-log/follow-plan.ts';
 import { ByteCounter } from '../backup/formats/byte-counter.ts';
 import { BackupReader, type RestoreRequester } from '../backup/listing/backup-reader.ts';
 import type { SnapshotSelection } from '../backup/listing/read-store.ts';
-import { chooseFromListing, findUsableSnapshot, queryForPinned } from './choose-from-listing.ts';
+import { chooseFromListing, fetchPinned, findUsableSnapshot } from './choose-from-listing.ts';
 import { type FetchDeps, fetchIntoStaging } from './fetch-into-staging.ts';
 import type { ChosenSnapshot } from './host.ts';
 import { collectSurvivingData } from './offline/surviving-data.ts';
@@ -133,7 +132,7 @@ export async function fetchPlanned({ snapshot }: BootstrapPlan, deps: FetchDeps)
   const { staging, snapshots, signal } = deps;
   if (snapshot === undefined || (await staging.hasContent(snapshot.sha256))) return;
   const backup = await BackupReader.open(snapshots, { signal });
-  const { sha256 } = await runWithPlan(backup, queryForPinned(snapshot, backup), (plan) =>
+  const { sha256 } = await fetchPinned(snapshot, backup, (plan) =>
     fetchIntoStaging(deps, backup, plan),
   );
   if (sha256 !== snapshot.sha256) {

@@ -188,6 +188,9 @@ function remedyFor(error: E2dError | undefined): string | undefined {
     case 'E2D_SNAPSHOT_NEWER':
     case 'E2D_SNAPSHOT_FORMAT':
       return error.remedy;
+    case 'E2D_CHAIN_FORKED':
+    case 'E2D_CHAIN_UNVERIFIED':
+      return `Set --restore-point to ${error.restorePoints.join(' or ')}.`;
     case 'E2D_SNAPSHOT_UNKNOWN':
     case 'E2D_CHAIN_BROKEN':
       return (

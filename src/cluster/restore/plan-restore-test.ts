@@ -1,4 +1,5 @@
 import { historyOf } from '../../../machines/backup/histories.ts';
+import { withoutDiverged, withoutDoubtful } from '../../../machines/backup/planner/doubts.ts';
 import { snapshotOnlyPlan } from '../../../machines/backup/planner/latest.ts';
 import { newestIn } from '../../../machines/backup/planner/runs.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
@@ -18,7 +19,8 @@ export async function planRestoreTest(
   const requester = { lineages: [], etcdVersion: anyEtcdVersion };
   const latest = await backup.plan({ kind: 'latest', from: id }, requester);
   if (latest.kind === 'plan' && latest.entry.id === id) return { plan: latest, problem: null };
-  const revision = Math.max(record.revision, newestIn(await backup.logOf(entry)));
+  const log = withoutDoubtful(withoutDiverged(await backup.logOf(entry)));
+  const revision = Math.max(record.revision, newestIn(log));
   const ownLogPlan = await backup.plan({ kind: 'revision', revision, from: id }, requester);
   const isNewest = historyOf(entry, backup.listing.entries).snapshots[0]?.id === id;
   const isNearest = latest.kind === 'refusal' && latest.nearest[0]?.entry.id === id;

@@ -18,7 +18,8 @@ export async function readBackupEnd(
   const requester = { lineages: [], etcdVersion: anyEtcdVersion };
   const plan = await backup.plan({ kind: 'latest', from: newest.id }, requester);
   const revision = Math.max(newest.record.revision, plan.revision ?? 0);
-  if (plan.kind === 'refusal') return { newest, revision, isRestorable: false };
+  if (plan.kind === 'refusal' || plan.rivals?.length)
+    return { newest, revision, isRestorable: false };
   const { entry, ranges } = plan;
   const hasFailed = entry.kind === 'e2d' && entry.proof?.withoutChanges !== undefined;
   return { newest, revision, isRestorable: !hasFailed || ranges.length === 0 };

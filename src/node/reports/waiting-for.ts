@@ -112,7 +112,7 @@ function restoreWait(snapshot: NodeSnapshot): WaitReport | null {
     snapshot.matches({ active: { restoringFromSnapshot: step } }),
   );
   // With many segments to list, a node that waits for a missing one spends much of its time here.
-  if (isFetching && fault?.code === 'E2D_CHAIN_BROKEN') {
+  if (isFetching && fault?.code.startsWith('E2D_CHAIN_')) {
     return {
       rule: 'S1',
       sentence: `checking the backup store again: ${fault.message}`,
@@ -135,12 +135,32 @@ const repairsByCode: Readonly<Record<string, string>> = {
   E2D_SNAPSHOT_NEWER: 'Use the etcd version that wrote the snapshot, or a newer one.',
 };
 
+/** S35: nothing is missing after these errors. Each restore point that they name is a choice. */
+const choicesByCode: Readonly<Record<string, readonly [first: string, other: string]>> = {
+  E2D_CHAIN_FORKED: [
+    'To restore one history and give up all other writes',
+    'For the other history',
+  ],
+  E2D_CHAIN_UNVERIFIED: [
+    'To restore the last verified point and give up the later writes',
+    'If the cluster was not reverted, and you want the unverified writes too',
+  ],
+};
+
 /** S28: retrying does not help if the backup is damaged or incomplete. */
 function backupRemedies({ fault, order }: NodeSnapshot['context']): Pick<WaitReport, 'remedies'> {
   if (fault?.code === 'E2D_RESTORE_SOURCE') return adviceOnSource(fault.restorePoints?.[0]);
   if (fault === null || !isBackupDamage(fault.code) || order?.kind === 'goBack') return {};
   const args = order?.kind === 'rebuild' ? ['recover', '--source'] : ['restore'];
-  const [point] = fault.restorePoints ?? [];
+  const { restorePoints = [] } = fault;
+  const [point] = restorePoints;
+  const choices = choicesByCode[fault.code];
+  if (choices !== undefined && point !== undefined) {
+    const remedies = restorePoints.map((name) =>
+      runCommand([...args, name], { when: choices[name === point ? 0 : 1] }),
+    );
+    return { remedies };
+  }
   const when = 'If they are permanently lost';
   return {
     remedies: [

@@ -12,6 +12,7 @@ import { anyEtcdVersion, BackupReader } from '../listing/backup-reader.ts';
 import type { Listing } from '../listing/read-catalogue.ts';
 import type { StoreView } from '../open-snapshots.ts';
 import type { ChangeLogGap } from './change-log-end.ts';
+import type { ForkWatch } from './fork-watch.ts';
 
 export type ContinuityReport = Required<Pick<ChangesReport, 'reachableFrom' | 'gaps'>> &
   Pick<ChangesReport, 'followsWrongClock'>;
@@ -35,9 +36,11 @@ interface Reading extends Pick<ChangesReport, 'followsWrongClock'> {
 export class ContinuityWatch {
   readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #followedId: () => string | null;
+  readonly #forks: ForkWatch | undefined;
   #reading: Reading | null = null;
 
-  constructor(clock: Pick<Clock, 'nowMs'>, followedId: () => string | null) {
+  constructor(clock: Pick<Clock, 'nowMs'>, followedId: () => string | null, forks?: ForkWatch) {
+    this.#forks = forks;
     this.#clock = clock;
     this.#followedId = followedId;
   }
@@ -69,11 +72,12 @@ export class ContinuityWatch {
     const followedId = this.#followedId();
     const snapshots = latestHistory(snapshotsByLineage(listing.entries).get(lineage) ?? []);
     if (followedId === null || !snapshots.some(({ id }) => id === followedId)) return null;
+    await this.#forks?.confirm(followedId);
     const [atMs, snapshotsKey, last] = [this.#clock.nowMs(), keyOf(snapshots), this.#reading];
     const isCurrent = last?.snapshotsKey === snapshotsKey && atMs < last.atMs + last.pauseMs;
     if (isCurrent && !this.isOutdated) return null;
     const listLogs = async () => {
-      const backup = new BackupReader(store, listing, signal);
+      const backup = new BackupReader(store, listing, signal, this.#forks?.probed);
       await backup.listLogs(lineage);
       const log = backup.contents.logs.get(followedId);
       const hasGap = log?.breaks.some(({ kind }) => kind === 'missing');
@@ -82,6 +86,7 @@ export class ContinuityWatch {
     // A listing that runs during uploads can miss a segment and still show the next one.
     const first = await listLogs();
     const { backup, gapAfter } = first.gapAfter === null ? first : await listLogs();
+    await this.#forks?.check(followedId, { lineage, snapshots }, backup);
     const continuity = continuityIn(backup, lineage);
     const names = [...backup.contents.logs.values()].reduce(
       (sum, { listed, coverage }) => sum + listed.length + coverage.length,

@@ -178,6 +178,8 @@ interface RefusalError {
 const errorsByReason: Readonly<Record<Refusal['reason'], RefusalError>> = {
   gap: { code: 'E2D_CHAIN_BROKEN' },
   notCovered: { code: 'E2D_CHAIN_BROKEN' },
+  forked: { code: 'E2D_CHAIN_FORKED' },
+  unverified: { code: 'E2D_CHAIN_UNVERIFIED' },
   noSnapshot: { code: 'E2D_SNAPSHOT_UNKNOWN' },
   damaged: { code: 'E2D_SNAPSHOT_CORRUPT' },
   ambiguous: {
@@ -218,7 +220,8 @@ export function refusalToError(
   }
   // A bare revision could mean another history than the one that the request named.
   const isNamed = request !== undefined && 'from' in request;
-  const optionOf = optionFor ?? (isNamed || reason === 'ambiguous' ? nameOfPoint : restoreOption);
+  const isChoice = ['ambiguous', 'forked', 'unverified'].includes(reason);
+  const optionOf = optionFor ?? (isNamed || isChoice ? nameOfPoint : restoreOption);
   const choices = nearest.map(optionOf).join(' or ');
   const lineages = new Set(nearest.map(({ entry }) => entry.record.lineage));
   const isInRevisionBump =
@@ -227,7 +230,7 @@ export function refusalToError(
     lineages.size > 1 &&
     nearest.some(({ entry }) => entry.record.external === undefined);
   const jump = isInRevisionBump ? ' A restore between them made the revision number jump.' : '';
-  const points = reason === 'ambiguous' ? '' : ` ${describeNearestPoints(nearest)}${jump}`;
+  const points = isChoice ? '' : ` ${describeNearestPoints(nearest)}${jump}`;
   return new E2dError(`${message}${points}`, {
     ...options,
     restorePoints: nearest.map(nameOfPoint),
@@ -240,8 +243,9 @@ function describeNearestPoints(nearest: readonly RestorePoint[]): string {
   return `The nearest restorable ${nearest.length === 1 ? 'point is' : 'points are'} ${points}.`;
 }
 
-function restoreOption({ entry, revision }: RestorePoint): string {
-  // The lineages of `e2d backup` may repeat a revision.
-  if (entry.record.external !== undefined) return `snapshot ${nameOfPoint({ entry, revision })}`;
+function restoreOption(point: RestorePoint): string {
+  const { entry, revision, branch } = point;
+  // The lineages of `e2d backup` may repeat a revision, and so do the branches of a fork.
+  if (entry.record.external !== undefined || branch) return `snapshot ${nameOfPoint(point)}`;
   return revision === entry.record.revision ? `snapshot ${entry.id}` : `--to-revision ${revision}`;
 }

@@ -10,27 +10,31 @@ import {
 } from '../../../../machines/backup/snapshot-id.ts';
 import { findEntry } from '../listing/find.ts';
 
-/** Reads `latest`, `ID`, `ID@REVISION` or `ID@latest`. Throws `E2D_SNAPSHOT_UNKNOWN`. */
+/** Reads `latest`, `ID`, `ID@REVISION[-BRANCH]` or `ID@latest`. Throws `E2D_SNAPSHOT_UNKNOWN`. */
 export function parseRestoreRequest(
   name: string,
   entries: readonly SnapshotEntry[],
 ): RestoreRequest {
   const [, historyId] = /^(.+)@latest$/.exec(name) ?? [];
   if (historyId !== undefined) return { kind: 'latest', from: findEntry(entries, historyId).id };
-  const { id, revision } = parseRestorePointName(name);
+  const { id, revision, ...branch } = parseRestorePointName(name);
   if (id === 'latest')
-    return revision === null ? { kind: 'latest' } : { kind: 'revision', revision };
+    return revision === null ? { kind: 'latest' } : { kind: 'revision', revision, ...branch };
   const from = findEntry(entries, id).id;
-  return revision === null ? { kind: 'snapshot', id: from } : { kind: 'revision', revision, from };
+  return revision === null
+    ? { kind: 'snapshot', id: from }
+    : { kind: 'revision', revision, from, ...branch };
 }
 
 /** Returns the name that `parseRestoreRequest` reads as this point. */
-export function nameOfPoint({ entry, revision }: RestorePoint): string {
-  return revision === entry.record.revision ? entry.id : restorePointName(entry.id, revision);
+export function nameOfPoint({ entry, revision, branch }: RestorePoint): string {
+  return revision === entry.record.revision
+    ? entry.id
+    : restorePointName(entry.id, revision, branch);
 }
 
 /** Returns a name that means this plan's state, whatever is stored later. */
-export function nameOfPlan({ entry, revision, ranges, isPinned }: RestorePlan): string {
+export function nameOfPlan({ entry, revision, ranges, isPinned, branch }: RestorePlan): string {
   const isSnapshotOnly = revision === null || (ranges.length === 0 && !isPinned);
-  return isSnapshotOnly ? entry.id : restorePointName(entry.id, revision);
+  return isSnapshotOnly ? entry.id : restorePointName(entry.id, revision, branch);
 }

@@ -28,14 +28,15 @@ export async function withAcceptedTimes(
   const history = historyOf(entry, entries);
   const outcomeOf = async (plan: () => Outcome): Promise<Outcome> => {
     const outcome = plan();
-    if (!('timesOf' in outcome)) return outcome;
-    await backup.readTimes(outcome.timesOf);
+    if ('timesOf' in outcome) await backup.readTimes(outcome.timesOf);
+    else if ('probes' in outcome) await backup.readProbes(outcome.probes);
+    else return outcome;
     return outcomeOf(plan);
   };
   const isEarlier = (outcome: Outcome) =>
     outcome.kind === 'plan' && (outcome.revision ?? 0) < range.fromRevision;
   const isAccepted = async (second: number): Promise<boolean> => {
-    const point = { kind: 'time', timeMs: second * 1_000 } as const;
+    const point = { kind: 'time', timeMs: second * 1_000, branch: range.branch } as const;
     const own = await outcomeOf(() => planPoint(point, history, backup.contents, requester));
     if (own.kind !== 'plan' || isEarlier(own)) return false;
     if (entry.record.external === undefined || point.timeMs !== takenAtMs(entry)) return true;

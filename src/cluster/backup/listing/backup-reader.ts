@@ -3,11 +3,15 @@ import type {
   WriteTimeRange,
 } from '../../../../machines/backup/change-log-segments.ts';
 import { isBackupDamage } from '../../../../machines/backup/defects.ts';
+import type { DigestRange } from '../../../../machines/backup/digests.ts';
 import type { History } from '../../../../machines/backup/histories.ts';
+import { type Branch, branchesOf } from '../../../../machines/backup/planner/branches.ts';
 import { livedHistories, planRestore } from '../../../../machines/backup/planner/plan-restore.ts';
 import { stateNameOf } from '../../../../machines/backup/planner/revision.ts';
 import type {
   ChangeRange,
+  Probe,
+  ProbeResult,
   Refusal,
   Requester,
   RestorePlan,
@@ -33,10 +37,12 @@ import { listChangeLogs } from '../change-log/segments/list-change-logs.ts';
 import { readChangeLog } from '../change-log/segments/read-change-log.ts';
 import { RunningHash } from '../change-log/segments/running-hash.ts';
 import { ProofReader } from '../digests/proof-reader.ts';
+import { proofOfSnapshot } from '../digests/stored-proofs.ts';
 import { type KeySelection, latin1Of, matcherOf } from '../key-history/key-selection.ts';
 import { stateDigestOf } from '../key-history/state-digest.ts';
 import type { OpenSnapshots, StoreView } from '../open-snapshots.ts';
 import type { Listing } from './read-catalogue.ts';
+import { readClearedPoints, readProbe } from './read-probe.ts';
 
 /** A requester without its keys, which the reader adds. */
 export type RestoreRequester = Omit<Requester, 'keyIds'>;
@@ -78,8 +84,17 @@ export class BackupReader {
   readonly #listedFrom = new Map<string, string>();
   readonly #times = new Map<string, readonly WriteTimeRange[]>();
   readonly #states = new Map<string, string | null>();
+  readonly #digests = new Map<string, DigestRange | null>();
+  readonly #probed: Map<string, ProbeResult>;
 
-  constructor(store: StoreView, listing: Listing, signal: AbortSignal) {
+  /** `probed` lets a caller keep the digests that were read for its next reader. */
+  constructor(
+    store: StoreView,
+    listing: Listing,
+    signal: AbortSignal,
+    probed = new Map<string, ProbeResult>(),
+  ) {
+    this.#probed = probed;
     this.#store = store;
     this.#listing = listing;
     this.#signal = signal;
@@ -117,6 +132,8 @@ export class BackupReader {
       listedFrom: this.#listedFrom,
       times: this.#times,
       states: this.#states,
+      probed: this.#probed,
+      digestsOf: (entry) => this.#digestsOf(entry),
     };
   }
 
@@ -157,8 +174,39 @@ export class BackupReader {
     }
   }
 
+  /** Returns the branches in which a history ends. Its last logs must have been listed. */
+  async branches(history: History, requester: RestoreRequester): Promise<readonly Branch[]> {
+    for (;;) {
+      const branches = branchesOf({ history, contents: this.contents }, this.requester(requester));
+      if (!('kind' in branches)) return branches;
+      await this.#read(branches);
+    }
+  }
+
+  async readProbes(probes: readonly Probe[]): Promise<void> {
+    const read = async (probe: Probe, signal: AbortSignal) => {
+      const log = this.#everListed.get(probe.snapshotId);
+      if (log === undefined) throw new Error('The change log to compare was never listed.');
+      const source = { objects: this.#objects, keys: this.#store.keys, signal };
+      this.#probed.set(probe.name, await readProbe(probe, log, source));
+    };
+    await inParallel(probes, read, { atMost: 4, signal: this.#signal });
+  }
+
+  #digestsOf({ id, record }: E2dEntry): DigestRange | null {
+    try {
+      if (!this.#digests.has(id)) this.#digests.set(id, proofOfSnapshot(record, this.#store.keys));
+    } catch (error) {
+      // A restore from this snapshot reports the cause.
+      if (!(error instanceof E2dError)) throw error;
+      this.#digests.set(id, null);
+    }
+    return this.#digests.get(id) ?? null;
+  }
+
   async #read(unread: Unread): Promise<void> {
-    if ('logsFrom' in unread) await this.listLogs(unread.lineage, unread.logsFrom);
+    if ('probes' in unread) await this.readProbes(unread.probes);
+    else if ('logsFrom' in unread) await this.listLogs(unread.lineage, unread.logsFrom);
     else if ('logsOf' in unread) {
       const bounds = { atMost: 8, signal: this.#signal };
       await inParallel(unread.logsOf, (entry) => this.logOf(entry), bounds);
@@ -197,6 +245,8 @@ export class BackupReader {
       ...after,
     });
     this.addLogs(lineage, found, from);
+    for (const log of [...found.keys()].flatMap((id) => this.#logs.get(id) ?? []))
+      await this.#clearDoubts(log);
   }
 
   /** Adds what `listChangeLogs` found, from a snapshot id on. */
@@ -218,7 +268,15 @@ export class BackupReader {
     const cached = this.#logs.get(id);
     if (cached !== undefined) return cached;
     const prefix = `${lineageDirectory(record.lineage)}${id}/`;
-    return this.#buildLog(record, await this.#objects.list(prefix, { signal: this.#signal }));
+    const found = await this.#objects.list(prefix, { signal: this.#signal });
+    return this.#clearDoubts(this.#buildLog(record, found));
+  }
+
+  async #clearDoubts(listed: StoredChangeLog): Promise<StoredChangeLog> {
+    const source = { objects: this.#objects, keys: this.#store.keys, signal: this.#signal };
+    const log = { ...listed, cleared: await readClearedPoints(listed, source) };
+    this.#logs.set(log.start.snapshotId, log);
+    return log;
   }
 
   /** Without its key a log cannot be read, but its names still show how far it goes. */

@@ -2,7 +2,7 @@ import { snapshotBlocker } from '../../../../machines/backup/candidates.ts';
 import { lineageOfNodes, withoutOtherClusters } from '../../../../machines/backup/copies.ts';
 import { type History, historiesOfLineage } from '../../../../machines/backup/histories.ts';
 import type { RestoringNodes } from '../../../../machines/backup/owners.ts';
-import type { RestoreRequest } from '../../../../machines/backup/planner/types.ts';
+import type { RestorePoint, RestoreRequest } from '../../../../machines/backup/planner/types.ts';
 import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
 import type { OfferedPoint } from '../../../../machines/backup/snapshot-facts.ts';
 import {
@@ -11,6 +11,7 @@ import {
   snapshotsByLineage,
   takenAtMs,
 } from '../../../../machines/backup/snapshot-order.ts';
+import { hasSnapshot } from '../../../../machines/backup/timeline.ts';
 import { nameOfPlan, nameOfPoint } from '../change-log/point-names.ts';
 import { anyEtcdVersion, type BackupReader, type RestoreRequester } from './backup-reader.ts';
 import { continuedAfter, idOf, lastChangeMs, openHistories } from './continued-histories.ts';
@@ -24,6 +25,8 @@ export interface RestorablePoint {
   readonly entry: SnapshotEntry;
   /** Null for a snapshot of another tool. */
   readonly revision: number | null;
+  /** Its branch, if the backup has forked. */
+  readonly branch?: string | undefined;
   /** True if it and the point that it was compared with each have writes that the other lacks. */
   readonly isDiverged?: boolean;
 }
@@ -99,7 +102,7 @@ export async function pointInsteadOfLatest(
  * left it, or in another cluster's that was backed up later.
  */
 export async function newerRestorablePoints(
-  chosen: Pick<RestorablePoint, 'entry' | 'revision'>,
+  chosen: Pick<RestorablePoint, 'entry' | 'revision' | 'branch'>,
   backup: BackupReader,
   requester: RestoreRequester,
 ): Promise<readonly RestorablePoint[]> {
@@ -115,13 +118,29 @@ export async function newerRestorablePoints(
   const relationOf = relationTo(chosen, { entries, lineages }, backup);
   const points: RestorablePoint[] = [];
   for (const history of await historiesLatestFirst(entries, backup, { lineages, clientUrls: [] })) {
-    if (points.length === maxNamedPoints) break;
+    if (points.length >= maxNamedPoints) break;
     const relation = await relationOf(history);
-    const end = relation && (await endOf(history, backup, requester));
-    if (relation && end && (end.revision ?? 0) > relation.sharedUpTo)
-      points.push(relation.isDiverged ? { ...end, isDiverged: true } : end);
+    if (relation === null) continue;
+    for (const end of await pointsFor({ kind: 'latest', from: idOf(history) }, backup, requester)) {
+      if (end.isForked && hasSnapshot(history, entry) && !(await liesBefore(chosen, end, backup)))
+        points.push({ ...end, isDiverged: true });
+      else if ((end.revision ?? 0) > relation.sharedUpTo)
+        points.push(relation.isDiverged ? { ...end, isDiverged: true } : end);
+    }
   }
   return points;
+}
+
+/** Tells whether a point of a forked history is on the branch that leads to `end`. */
+async function liesBefore(
+  { entry, revision, branch }: Pick<RestorablePoint, 'entry' | 'revision' | 'branch'>,
+  end: RestorablePoint,
+  backup: BackupReader,
+): Promise<boolean> {
+  const from = end.branch === undefined ? end.entry.id : entry.id;
+  const request = { kind: 'revision', revision: revision ?? 0, from, branch: end.branch } as const;
+  const plan = await backup.plan(request, restoreTargetFor(null, backup));
+  return plan.kind === 'plan' && plan.entry.id === entry.id && (!branch || plan.branch === branch);
 }
 
 interface Relation {
@@ -190,11 +209,26 @@ async function pointFor(
   backup: BackupReader,
   requester: RestoreRequester,
 ): Promise<RestorablePoint | null> {
+  return (await pointsFor(request, backup, requester))[0] ?? null;
+}
+
+/** Like `pointFor`, followed by the unverified end or the ends of other branches (S35). */
+async function pointsFor(
+  request: RestoreRequest,
+  backup: BackupReader,
+  requester: RestoreRequester,
+): Promise<readonly (RestorablePoint & { readonly isForked?: true })[]> {
   const outcome = await backup.plan(request, { ...requester, mayFallBack: true });
-  if (outcome.kind === 'plan')
-    return { name: nameOfPlan(outcome), entry: outcome.entry, revision: outcome.revision };
-  const [nearest] = outcome.nearest;
-  return nearest === undefined ? null : { ...nearest, name: nameOfPoint(nearest) };
+  const named = (point: RestorePoint) => ({ ...point, name: nameOfPoint(point) });
+  const forked = (point: RestorablePoint) => ({ ...point, isForked: true }) as const;
+  if (outcome.kind === 'plan') {
+    const { entry, revision, branch, rivals } = outcome;
+    const point = { name: nameOfPlan(outcome), entry, revision, branch };
+    return rivals === undefined ? [point] : [point, ...rivals.map(named)].map(forked);
+  }
+  const points = outcome.nearest.map(named);
+  if (outcome.reason === 'forked') return points.map(forked);
+  return outcome.reason === 'unverified' ? points : points.slice(0, 1);
 }
 
 /**

@@ -4,16 +4,15 @@ import { ownDataId } from '../../../../machines/backup/snapshot-id.ts';
 import type { BootstrapPlan } from '../../../../machines/facts.ts';
 import { createEndpointPool } from '../../../adapters/etcd/client/endpoint-pool.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
-import { runWithPlan } from '../../../cluster/backup/change-log/follow-plan.ts';
 import { BackupReader } from '../../../cluster/backup/listing/backup-reader.ts';
 import { dataKey } from '../../../cluster/backup/listing/layout.ts';
 import type { StoreManager } from '../../../cluster/backup/manager.ts';
 import { requireBackupStore } from '../../../cluster/backup/require-backup-store.ts';
 import {
   chooseFromListing,
+  fetchPinned,
   findUsableSnapshot,
   type ListingDeps,
-  queryForPinned,
 } from '../../../cluster/restore/choose-from-listing.ts';
 import type { ChosenSnapshot, SnapshotChoiceRequest } from '../../../cluster/restore/host.ts';
 import { RepeatedFailure } from '../../../cluster/restore/repeated-failure.ts';
@@ -128,7 +127,7 @@ export async function fetchPlanned(
 ): Promise<Keyspace> {
   if (snapshot === undefined) throw new Error('The plan does not specify a snapshot.');
   const backup = await BackupReader.open(await requireBackupStore(context).open(), context);
-  const keyspace = await runWithPlan(backup, queryForPinned(snapshot, backup), (plan) =>
+  const keyspace = await fetchPinned(snapshot, backup, (plan) =>
     fetchContent(plan, backup, context),
   );
   if (keyspace.sha256 === snapshot.sha256) return keyspace;

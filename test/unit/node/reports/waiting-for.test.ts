@@ -67,6 +67,15 @@ describe('a waiting node reports the reason and the rule', () => {
       rule: 'S1',
       remedies,
     });
+
+    // S35: nothing is missing from a forked or unverified backup, and both points are offered.
+    for (const code of ['E2D_CHAIN_FORKED', 'E2D_CHAIN_UNVERIFIED']) {
+      const { snapshot } = lost('b').fails('chooseSnapshot', code);
+      const fault = { code, message: 'choose', restorePoints: ['a@3', 'a@5'] };
+      expect(waitingFor({ ...snapshot, context: { ...snapshot.context, fault } })).toMatchObject({
+        remedies: [{ args: ['restore', 'a@3'] }, { args: ['restore', 'a@5'] }],
+      });
+    }
   });
 
   test('for a failed membership change', () => {
