@@ -24,6 +24,7 @@ import { textOf } from '../../base/errors/e2d-error.ts';
 import type { BackupHost } from './backup-host.ts';
 import { ContinuityWatch } from './change-log/continuity-watch.ts';
 import { ContinuousBackup, type LogOwner } from './change-log/continuous-backup.ts';
+import { ForkWatch } from './change-log/fork-watch.ts';
 import { compareWithStored, type HistoryVerdict } from './digests/compare-history.ts';
 import { DigestReader, type DigestReaderDeps } from './digests/digest-reader.ts';
 import { withEncryptionGuard } from './encryption-guard.ts';
@@ -81,7 +82,8 @@ export class StoreManager implements SnapshotManager {
     this.#reader = reader;
     this.#continuousBackup = changes;
     this.#taker = new SnapshotTaker({ ...deps, open, memory, changes, reader, onTaken });
-    this.#continuity = new ContinuityWatch(deps.clock, () => changes.followedId);
+    const forks = new ForkWatch({ ...deps, onFork: (id) => changes.noteFork(id) });
+    this.#continuity = new ContinuityWatch(deps.clock, () => changes.followedId, forks);
     this.#watch = new StoreWatch(deps, {
       open,
       continuity: this.#continuity,
