@@ -109,7 +109,7 @@ function lastGoodRevisionOf(error: unknown): number {
  */
 async function refuseDoubtfulEnd(plan: RestorePlan, backup: BackupReader, query: Query) {
   const { entry, revision } = plan;
-  if (query.request.kind !== 'latest' || query.isReadOnly) return;
+  if (query.request.kind !== 'latest' || query.isReadOnly || plan.isDoubtful) return;
   if (entry.kind !== 'e2d' || revision === null) return;
   const found = await findDigestOfChanges(plan, backup.proofs).catch((error: unknown) => {
     // The restore meets the same damage, and can then look for another plan.
@@ -119,7 +119,7 @@ async function refuseDoubtfulEnd(plan: RestorePlan, backup: BackupReader, query:
   const verified = found.newest?.revision ?? entry.record.revision;
   const message = `Cannot restore the latest revision (${revision}): the changes after revision ${verified} are unverified, and may belong to another history.`;
   const nearest = [verified, revision].map((one) => ({ entry, revision: one }));
-  throw refusalToError({ kind: 'refusal', reason: 'gap', message, nearest }, query);
+  throw refusalToError({ kind: 'refusal', reason: 'unverified', message, nearest }, query);
 }
 
 /**

@@ -37,7 +37,6 @@ import { listChangeLogs } from '../change-log/segments/list-change-logs.ts';
 import { readChangeLog } from '../change-log/segments/read-change-log.ts';
 import { RunningHash } from '../change-log/segments/running-hash.ts';
 import { ProofReader } from '../digests/proof-reader.ts';
-import { proofOfSnapshot } from '../digests/stored-proofs.ts';
 import { type KeySelection, latin1Of, matcherOf } from '../key-history/key-selection.ts';
 import { stateDigestOf } from '../key-history/state-digest.ts';
 import type { OpenSnapshots, StoreView } from '../open-snapshots.ts';
@@ -193,9 +192,10 @@ export class BackupReader {
     await inParallel(probes, read, { atMost: 4, signal: this.#signal });
   }
 
-  #digestsOf({ id, record }: E2dEntry): DigestRange | null {
+  #digestsOf(entry: E2dEntry): DigestRange | null {
+    const { id } = entry;
     try {
-      if (!this.#digests.has(id)) this.#digests.set(id, proofOfSnapshot(record, this.#store.keys));
+      if (!this.#digests.has(id)) this.#digests.set(id, this.proofs.ofSnapshot(entry));
     } catch (error) {
       // A restore from this snapshot reports the cause.
       if (!(error instanceof E2dError)) throw error;
