@@ -482,4 +482,6 @@ export interface RestoreTestReport {
   readonly ageMs: number;
   /** The time from the start of the download until etcd served. */
   readonly rtoSeconds: number | null;
+  /** S35: where the keys matched etcd's digest. Null or absent if they are unverified. */
+  readonly verifiedRevision?: number | null;
 }

@@ -32,15 +32,6 @@ export interface WriteTimeRange {
   readonly toMs: number;
 }
 
-/** The hash that etcd reported for all its keys at a revision. It is used to verify a restore. */
-export interface LiveHash {
-  readonly revision: number;
-  /** The compaction revision at that time. The hash depends on it. */
-  readonly compactRevision: number;
-  readonly hash: number;
-  readonly etcdVersion: string;
-}
-
 /** One revision of etcd: the events of one transaction, in etcd's order. */
 export interface StoredRevision {
   readonly revision: number;
@@ -48,8 +39,6 @@ export interface StoredRevision {
   readonly seen: WriteTimeRange;
   /** The leases that first appear here. They must exist before the events are applied. */
   readonly leases: readonly StoredLease[];
-  /** A hash taken at this revision or an earlier one. Most revisions have none. */
-  readonly liveHash?: LiveHash;
   /** Never empty. */
   readonly events: readonly StoredEvent[];
 }

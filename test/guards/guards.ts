@@ -31,6 +31,7 @@ import { secretGuards } from './secret-guards.ts';
 import { shutdownGuards } from './shutdown-guards.ts';
 import { sizeGuards } from './size-guards.ts';
 import { splitGuards } from './split-guards.ts';
+import { verificationGuards } from './verification-guards.ts';
 import { versionGuards } from './version-guards.ts';
 import { wiringGuards } from './wiring-guards.ts';
 import { writerGuards } from './writer-guards.ts';
@@ -44,6 +45,7 @@ export const guards: readonly Guard[] = [
   ...restoreGuards,
   ...restoreFromGuards,
   ...exportGuards,
+  ...verificationGuards,
   ...compactionGuards,
   ...membershipGuards,
   ...memoryGuards,

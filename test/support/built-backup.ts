@@ -1,3 +1,4 @@
+import type { Proof } from '../../machines/backup/digests.ts';
 import type { WriteTimeRange } from '../../machines/backup/change-log-segments.ts';
 import type { CoverageRecord } from '../../machines/backup/coverage-records.ts';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
@@ -37,13 +38,13 @@ export class BackupFixture {
   }
 
   /** Appends one segment to a snapshot's log, and returns its key. */
-  async segment(record: SnapshotRecord, writes: readonly Write[]): Promise<string> {
+  async segment(record: SnapshotRecord, writes: readonly Write[], proof?: Proof): Promise<string> {
     const hash = this.#hashOf(record);
     const first = hash.revision + 1;
     const changes = writes.map(({ value, seen }, index) => {
       return { revision: first + index, seen, leases: [], events: [putOf('key', value)] };
     });
-    await storeRevisions(this.objects, changes, { from: startOf(record), key: null, hash });
+    await storeRevisions(this.objects, changes, { from: startOf(record), key: null, hash, proof });
     return this.segmentKey(record, first);
   }
 

@@ -1,3 +1,5 @@
+import { join } from 'node:path';
+import { readReceipt } from '../../src/cluster/restore/receipt.ts';
 import { expect } from 'vitest';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import type { TestCluster } from './cluster.ts';
@@ -93,6 +95,14 @@ export async function expectRestored(
       sha256: expect.stringMatching(/^[0-9a-f]{64}$/),
     },
   });
+  // A node that joined the restored cluster later has no receipt.
+  const receipts = await Promise.all(
+    cluster.nodes.map(({ dataDir }) => readReceipt(join(dataDir, 'e2d'), lineage)),
+  );
+  for (const receipt of receipts.filter((one) => one !== null)) {
+    if (lost.snapshot.digests !== undefined)
+      expect(receipt.verifiedRevision).toBeGreaterThanOrEqual(lost.snapshot.revision);
+  }
   await expectSameKeys(cluster, lost);
   if (runsEtcd34) await expectNewClusterWithoutJump(node, lost, revision);
   else await expectRevisionJump(node, lost);

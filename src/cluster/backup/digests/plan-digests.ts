@@ -46,7 +46,8 @@ export async function findDigestOfChanges(
 ): Promise<Search> {
   const isOldSnapshot = plan.entry.kind !== 'e2d' || plan.entry.record.digests === undefined;
   const left = { ...maxWithoutProof };
-  let hasDoubt = false;
+  // The newest proof decides, because its writer knew of the earlier ones.
+  let hasDoubt: boolean | undefined;
   for (const part of partsOf(plan, upTo).reverse()) {
     const proof = await footerProofOf(part, proofs);
     if (proof === null) {
@@ -56,10 +57,10 @@ export async function findDigestOfChanges(
       continue;
     }
     const found = await searchPart(part, proof, { plan, proofs });
-    hasDoubt ||= found.isDoubtful;
+    hasDoubt ??= found.isDoubtful;
     if (found.newest !== null) return { newest: found.newest, isDoubtful: hasDoubt };
   }
-  return { newest: null, isDoubtful: hasDoubt };
+  return { newest: null, isDoubtful: hasDoubt ?? false };
 }
 
 function partsOf({ ranges }: RestorePlan, upTo: number): Part[] {

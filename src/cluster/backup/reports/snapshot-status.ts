@@ -125,10 +125,10 @@ function changesReport(
 
 function restoreTestReport({ proof }: SnapshotFacts, clock: AgeClock): RestoreTestReport | null {
   if (proof === null) return null;
-  const { snapshotId, outcome, sentence, provenAt, rtoMs } = proof;
+  const { snapshotId, outcome, sentence, provenAt, rtoMs, verifiedRevision = null } = proof;
   const ageMs = Math.max(0, clock.wallTime().getTime() - Date.parse(provenAt));
   const rtoSeconds = rtoMs === null ? null : rtoMs / 1000;
-  return { snapshotId, outcome, sentence, provenAt, ageMs, rtoSeconds };
+  return { snapshotId, outcome, sentence, provenAt, ageMs, rtoSeconds, verifiedRevision };
 }
 
 /** Returns warnings for an operator. A node that does not write backups only warns about lag. */

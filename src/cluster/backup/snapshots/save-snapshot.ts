@@ -192,7 +192,12 @@ async function uploadData(
   const content = withProgress(context.scanning.of(guarded), (doneBytes) =>
     onProgress?.({ phase: 'streaming', doneBytes, totalBytes }),
   );
-  const packed = packSnapshot(content, { compression, key, contentBytes: totalBytes });
+  const packed = packSnapshot(content, {
+    compression,
+    key,
+    contentBytes: totalBytes,
+    hasDigests: true,
+  });
   const createOptions = { ...bounds, expectedBytes: totalBytes };
   const isVerified = await upload.create(dataKey(id), packed.stored, createOptions);
   const summary = packed.summary();

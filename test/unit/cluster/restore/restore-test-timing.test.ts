@@ -85,7 +85,8 @@ test('a restore test times a replay from merged objects, but not its check of th
   const { objects, segments } = await backupWith(24);
   expect(await restoreTest(objects)).toMatchObject({
     outcome: 'proven',
-    rtoMs: 3_000 + 2 * 100 + 500,
+    // The snapshot, the last segment for its digest, two merged objects, and etcd's start.
+    rtoMs: 3_000 + 100 + 2 * 100 + 500,
     measured: {
       snapshotBytes: record.stored.sizeBytes,
       revisions: 24,

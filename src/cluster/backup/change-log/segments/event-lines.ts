@@ -1,6 +1,5 @@
 import { z } from 'zod';
 import type {
-  LiveHash,
   StoredEvent,
   StoredLease,
   StoredRevision,
@@ -54,12 +53,6 @@ const revisionSchema = z.object({
   /** Set if the node was catching up. The revision was committed between this and `seenMs`. */
   fromMs: z.int().exactOptional(),
 });
-const liveHashSchema = z.object({
-  hashOf: revision,
-  compactRevision: z.int(),
-  hash: z.int().nonnegative(),
-  etcdVersion: z.string(),
-});
 const putSchema = z.object({
   put: bytes,
   value: bytes,
@@ -72,7 +65,7 @@ const deleteSchema = z.object({ delete: bytes });
 export type SegmentLine =
   | CommonLine
   | { readonly kind: 'lease'; readonly lease: StoredLease }
-  | { readonly kind: 'hash'; readonly liveHash: LiveHash }
+  | { readonly kind: 'hash' }
   | { readonly kind: 'footer'; readonly footer: SegmentFooter };
 
 /** Keyed by the first field of a line. */
@@ -91,9 +84,8 @@ const lineSchemas: Readonly<Record<string, z.ZodType<SegmentLine>>> = {
   lease: leaseSchema.transform(({ lease: id, grantedSeconds }) => {
     return { kind: 'lease', lease: { id, grantedSeconds } } as const;
   }),
-  hashOf: liveHashSchema.transform(({ hashOf, ...rest }) => {
-    return { kind: 'hash', liveHash: { revision: hashOf, ...rest } } as const;
-  }),
+  // Releases before 0.5.0 stored etcd's `HashKV`, which is ignored.
+  hashOf: z.object({ hashOf: revision }).transform(() => ({ kind: 'hash' }) as const),
   last: footerSchema.transform((footer) => ({ kind: 'footer', footer }) as const),
 };
 
@@ -163,10 +155,6 @@ export function revisionLine({ revision, seen }: Pick<StoredRevision, 'revision'
 
 export function leaseLine({ id: lease, grantedSeconds }: StoredLease): string {
   return jsonLine({ lease, grantedSeconds });
-}
-
-export function hashLine({ revision: hashOf, ...rest }: LiveHash): string {
-  return jsonLine({ hashOf, ...rest });
 }
 
 export function jsonLine(value: SegmentHeader | SegmentFooter | object): string {

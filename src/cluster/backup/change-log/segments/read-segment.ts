@@ -1,5 +1,4 @@
 import type {
-  LiveHash,
   SegmentName,
   StoredEvent,
   StoredLease,
@@ -86,7 +85,6 @@ class SegmentParser {
   readonly #options: Omit<SegmentOptions, 'keys'>;
   #pending: PendingRevision | null = null;
   #leases: StoredLease[] = [];
-  #liveHash: LiveHash | undefined;
   #header: SegmentHeader | null = null;
   #footer: SegmentFooter | null = null;
 
@@ -118,8 +116,7 @@ class SegmentParser {
       if (onEvent === undefined) pending.events.push(line.event);
       else onEvent(line.event);
     } else if (line.kind === 'lease') this.#leases.push(line.lease);
-    else if (line.kind === 'hash') this.#liveHash = line.liveHash;
-    else {
+    else if (line.kind !== 'hash') {
       hash.seal();
       if (line.kind === 'footer') this.#footer = line.footer;
       else this.#startRevision(line);
@@ -131,10 +128,8 @@ class SegmentParser {
   #startRevision({ revision, seen }: Pick<StoredRevision, 'revision' | 'seen'>): void {
     const before = this.#options.hash.revision;
     if (revision !== before + 1) throw corruptError(`revision ${revision} follows ${before}`);
-    const pending = { revision, seen, leases: this.#leases, events: [] };
-    this.#pending = this.#liveHash ? { ...pending, liveHash: this.#liveHash } : pending;
+    this.#pending = { revision, seen, leases: this.#leases, events: [] };
     this.#leases = [];
-    this.#liveHash = undefined;
   }
 
   end(): void {

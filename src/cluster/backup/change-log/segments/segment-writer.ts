@@ -7,7 +7,6 @@ import { PrivateFile } from '../../formats/private-file.ts';
 import { TextCompressor } from '../../formats/text-compressor.ts';
 import {
   eventLineParts,
-  hashLine,
   jsonLine,
   leaseLine,
   revisionLine,
@@ -79,9 +78,8 @@ export class SegmentWriter {
   }
 
   /** Adds the next revision, or more events of the last one: etcd may send it in fragments. */
-  async add({ revision, seen, leases, liveHash, events }: StoredRevision): Promise<void> {
+  async add({ revision, seen, leases, events }: StoredRevision): Promise<void> {
     for (const lease of leases) this.#text.add(leaseLine(lease));
-    if (liveHash !== undefined) this.#text.add(hashLine(liveHash));
     if (revision !== this.#revision) {
       if (revision !== this.#revision + 1)
         throw new Error(`revision ${revision} is out of sequence`);

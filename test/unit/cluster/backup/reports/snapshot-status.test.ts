@@ -75,6 +75,7 @@ describe('the snapshot status of a node', () => {
         provenAt,
         ageMs: 21_600_000,
         rtoSeconds: 1.5,
+        verifiedRevision: null,
       },
       proofFault: null,
       intervalMs: 60_000,

@@ -1,3 +1,4 @@
+import type { Proof } from '../../../../../../machines/backup/digests.ts';
 import { join } from 'node:path';
 import type {
   StoredEvent,
@@ -28,6 +29,7 @@ export function revisionOf(revision: number, events: readonly StoredEvent[] = []
 }
 
 export interface SegmentOptions {
+  readonly proof?: Proof | undefined;
   readonly from: ChangeLogBase;
   readonly key: SnapshotKey | null;
   readonly hash?: RunningHash;
@@ -37,12 +39,12 @@ export interface SegmentOptions {
 export async function storeRevisions(
   objects: ObjectStore,
   revisions: readonly StoredRevision[],
-  { from, key, hash = RunningHash.from(from, key) }: SegmentOptions,
+  { from, key, proof, hash = RunningHash.from(from, key) }: SegmentOptions,
 ): Promise<RunningHash> {
   const path = join(await temporaryDirectory(), 'segment');
   const writer = await SegmentWriter.create(path, from, hash);
   for (const revision of revisions) await writer.add(revision);
-  const closed = await writer.close();
+  const closed = await writer.close(proof);
   const { signal } = new AbortController();
   await storeSegment(objects, { ...closed, start: from, key }, { signal });
   return hash;

@@ -1,0 +1,189 @@
+import { join } from 'node:path';
+import { beforeEach, expect, test, vi } from 'vitest';
+import type { Proof } from '../../../../machines/backup/digests.ts';
+import type { RestoreRequest } from '../../../../machines/backup/planner/types.ts';
+import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
+import type { EtcdBinaries } from '../../../../src/adapters/etcd/binaries/etcd-binaries.ts';
+import { runWithPlan } from '../../../../src/cluster/backup/change-log/follow-plan.ts';
+import type { OpenSnapshots } from '../../../../src/cluster/backup/open-snapshots.ts';
+import { fetchPlan } from '../../../../src/cluster/restore/fetch-plan.ts';
+import type { ReplayRequest } from '../../../../src/cluster/restore/offline/replay.ts';
+import { BackupFixture, second } from '../../../support/built-backup.ts';
+import { temporaryDirectory } from '../backup/formats/samples.ts';
+
+// A model of the file. Its digest is its revision, and a replay compacts all that it may.
+const file = vi.hoisted(() => ({
+  id: '',
+  wrongId: '',
+  revision: 0,
+  first: 0,
+  scans: 0,
+  compacts: false,
+  unpacked: {},
+}));
+const digestOf = vi.hoisted(() => (revision: number) => String(revision).padStart(16, '0'));
+vi.mock('../../../../src/cluster/backup/snapshots/fetch-snapshot.ts', () => ({
+  fetchSnapshot: async ({ id, record: { revision } }: E2dEntry) => {
+    Object.assign(file, { id, revision, first: revision });
+    return { contentSha256: '', hasTrailer: true, ...file.unpacked };
+  },
+}));
+vi.mock('../../../../src/adapters/etcd/data-dir/database-end.ts', () => ({
+  readDatabaseEnd: async () => ({ revision: file.revision }),
+}));
+vi.mock('../../../../src/cluster/restore/offline/replay-changes.ts', () => ({
+  replayChanges: async ({ changes, forgetBefore }: ReplayRequest) => {
+    for await (const run of changes) file.revision = run.at(-1)?.revision ?? file.revision;
+    if (file.compacts) file.first = Math.min(file.revision, forgetBefore?.() ?? 0);
+    return file.revision;
+  },
+}));
+vi.mock('../../../../src/cluster/backup/digests/scan-database.ts', () => ({
+  digestsOfFile: async (_: string, { from }: { from: number }) => {
+    file.scans += 1;
+    const first = Math.max(from, file.first);
+    if (file.id === file.wrongId) return { first, at: () => digestOf(0) };
+    return { first, at: (at: number) => (at < first || at > file.revision ? null : digestOf(at)) };
+  },
+}));
+
+let store: BackupFixture;
+beforeEach(() => {
+  store = new BackupFixture();
+  Object.assign(file, { wrongId: '', scans: 0, compacts: false, unpacked: {} });
+});
+
+function proofOf(first: number, last: number, wrongFrom = Infinity): Proof {
+  const revisions = Array.from({ length: last - first + 1 }, (_, at) => first + at);
+  return { first, digests: revisions.map((one) => digestOf(one < wrongFrom ? one : 0)).join('') };
+}
+
+const since = { revision: 15, hash: '0'.repeat(64), digest: digestOf(15) };
+const doubtful = { first: 16, digests: '', since };
+const pending = { ...doubtful, run: 'one' };
+const code = 'E2D_SNAPSHOT_DIGEST';
+
+const snapshotAt = (revision: number, proof = proofOf(revision, revision)) =>
+  store.snapshot(revision, { raftIndex: revision, digests: JSON.stringify(proof) });
+
+/** Appends a segment of five revisions for each proof. */
+async function log(record: SnapshotRecord, ...proofs: readonly (Proof | undefined)[]) {
+  const write = { value: 'same', seen: { fromMs: second(30), toMs: second(30) } };
+  for (const proof of proofs) await store.segment(record, Array(5).fill(write), proof);
+  return record;
+}
+
+function addVerifiedRecord(record: SnapshotRecord, body: string): string {
+  store.record(record, { kind: 'verified', atMs: second(31) });
+  const key = store.objects.keys.find((one) => one.includes('-verified-')) ?? '';
+  store.objects.put(key, body);
+  return key;
+}
+
+/** Restores as a node does by itself, and returns the verified revision. */
+async function restore(request: RestoreRequest = { kind: 'latest' }) {
+  const [backup, workDir] = [await store.reader(), await temporaryDirectory()];
+  const seeker = { lineages: [], etcdVersion: '3.6.14', mayFallBack: true };
+  const fetched = await runWithPlan(backup, { request, seeker }, (plan) =>
+    fetchPlan(plan, {
+      ...{ backup, workDir, to: join(workDir, 'content'), signal: new AbortController().signal },
+      snapshots: store.view as unknown as OpenSnapshots,
+      binaries: async () => ({ version: seeker.etcdVersion }) as EtcdBinaries,
+    }),
+  );
+  return fetched.verifiedRevision;
+}
+
+test.each([10, 13, 20])('S35: revision %i is verified with one scan', async (revision) => {
+  await log(snapshotAt(10), proofOf(11, 15), proofOf(16, 20));
+  expect(await restore({ kind: 'revision', revision })).toBe(revision);
+  expect(file.scans).toBe(1);
+});
+
+test('a backup of an earlier release restores unverified', async () => {
+  await log(store.snapshot(10), undefined);
+  expect(await restore()).toBeNull();
+  expect(file).toMatchObject({ revision: 15, scans: 0 });
+});
+
+test('a snapshot whose scan failed restores unverified', async () => {
+  snapshotAt(10, { first: 10, digests: '' });
+  expect(await restore()).toBeNull();
+});
+
+test.each([pending, undefined])('S35: an end without digests is compared earlier', async (end) => {
+  file.compacts = true;
+  await log(snapshotAt(10), proofOf(11, 15), end, end);
+  expect(await restore()).toBe(15);
+  expect(file.revision).toBe(25);
+});
+
+test('a replay still compacts if only the snapshot has a digest', async () => {
+  file.compacts = true;
+  await log(snapshotAt(10), undefined);
+  expect(await restore()).toBe(10);
+  expect(file.first).toBe(15);
+});
+
+test.each([11, 13, 16, 20])('S28: a mismatch names the point before revision %i', async (wrong) => {
+  const { id } = await log(snapshotAt(10), proofOf(11, 15, wrong), proofOf(16, 20, wrong));
+  const revision = wrong - 1;
+  await expect(restore()).rejects.toMatchObject({ code, restorePoints: [`${id}@${revision}`] });
+  expect(await restore({ kind: 'revision', revision, from: id })).toBe(revision);
+});
+
+test('S35: a wrong snapshot is not given up without an operator', async () => {
+  const { id } = snapshotAt(10);
+  snapshotAt(20, proofOf(20, 20, 20));
+  await expect(restore()).rejects.toMatchObject({ code, restorePoints: [id] });
+});
+
+test('a wrong snapshot is replaced by a plan that loses nothing', async () => {
+  await log(snapshotAt(10), proofOf(11, 15), proofOf(16, 20));
+  file.wrongId = snapshotAt(15).id;
+  expect(await restore({ kind: 'revision', revision: 15 })).toBe(15);
+  expect(file.scans).toBe(2);
+});
+
+test.each([
+  ['are damaged', 'damaged'],
+  ['are of other revisions', JSON.stringify(proofOf(9, 9))],
+])('S35: a snapshot is refused if its digests %s', async (_, digests) => {
+  store.snapshot(10, { digests });
+  const remedy = expect.stringContaining('--skip-verification');
+  await expect(restore()).rejects.toMatchObject({ code, remedy, restorePoints: [] });
+});
+
+test('S35: a marked snapshot needs digests', async () => {
+  file.unpacked = { hasDigests: true, encryptionKeyId: null };
+  store.snapshot(10);
+  await expect(restore()).rejects.toMatchObject({ code });
+});
+
+test('S35: a marked snapshot refuses digests in plain text', async () => {
+  file.unpacked = { hasDigests: true, encryptionKeyId: 'key' };
+  snapshotAt(10);
+  await expect(restore()).rejects.toMatchObject({ code });
+});
+
+test('S35: without its records, a doubtful end is restored only by name', async () => {
+  const record = await log(snapshotAt(10), proofOf(11, 15), doubtful);
+  const key = addVerifiedRecord(record, JSON.stringify(proofOf(16, 20)));
+  expect(await restore()).toBe(20);
+  await store.lose(key);
+  const restorePoints = [`${record.id}@15`, `${record.id}@20`];
+  await expect(restore()).rejects.toMatchObject({ restorePoints });
+  expect(await restore({ kind: 'revision', revision: 20 })).toBe(15);
+});
+
+test('a later writer that has compared etcd ends the doubt', async () => {
+  await log(snapshotAt(10), proofOf(11, 15), doubtful, { first: 21, digests: '' });
+  expect(await restore()).toBe(15);
+});
+
+test('S35: a forged verified record is refused', async () => {
+  const record = await log(snapshotAt(10), proofOf(11, 15), doubtful);
+  addVerifiedRecord(record, 'forged');
+  await expect(restore()).rejects.toMatchObject({ code, restorePoints: [`${record.id}@15`] });
+});
