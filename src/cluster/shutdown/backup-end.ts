@@ -1,4 +1,4 @@
-import { snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
+import { areInSameHistory, snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import type { Bounds } from '../../adapters/object-stores/object-store.ts';
 import { deadline } from '../../base/clock/deadline.ts';
 import { rejectOnAbort } from '../../base/clock/reject-on-abort.ts';
@@ -18,7 +18,7 @@ export async function readBackupEnd(
   const requester = { lineages: [], etcdVersion: anyEtcdVersion };
   const plan = await backup.plan({ kind: 'latest', from: newest.id }, requester);
   const revision = Math.max(newest.record.revision, plan.revision ?? 0);
-  if (plan.kind === 'refusal' || plan.rivals?.length)
+  if (plan.kind === 'refusal' || plan.rivals?.some(({ entry }) => areInSameHistory(entry, newest)))
     return { newest, revision, isRestorable: false };
   const { entry, ranges } = plan;
   const hasFailed = entry.kind === 'e2d' && entry.proof?.withoutChanges !== undefined;

@@ -35,8 +35,12 @@ export class ForkWatch {
   }
 
   /** The change logs of the history must have been listed. */
-  async check(followedId: string, history: History, backup: BackupReader): Promise<void> {
+  async check(followedId: string, whole: History, backup: BackupReader): Promise<void> {
     const { clock, onFork } = this.#deps;
+    // A later ordinal has already settled any difference from the earlier ones.
+    const ordinal = whole.snapshots[0]?.record.ordinal;
+    const snapshots = whole.snapshots.filter(({ record }) => record.ordinal === ordinal);
+    const history = { ...whole, snapshots };
     for (const [name, result] of this.probed) {
       if (result === 'unverified' || this.probed.size > maxCachedProbes) this.probed.delete(name);
     }

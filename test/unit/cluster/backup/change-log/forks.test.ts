@@ -241,6 +241,20 @@ test('S35: a later raft term with an earlier revision is a fork', async () => {
   expect((await question()).states).toEqual(['abcx', 'abcdefg']);
 });
 
+test('S35: the ordinal after an unreadable snapshot also settles a fork', async () => {
+  const built = await trunk();
+  const { store, base } = built;
+  await store.write(base, 'abc|def');
+  store.snapshotOf('abcx', { ordinal: 1_000 });
+  const warnings = [expect.stringContaining('The backup has forked')];
+  expect(await store.restore('latest')).toMatchObject({ state: 'abcx', warnings });
+  expect((await readBackupEnd(store.view, base.lineage, { signal }))?.isRestorable).toBe(true);
+  const { onFork, refresh } = writerOn(built, 4);
+  await refresh();
+  await refresh();
+  expect(onFork).not.toHaveBeenCalled();
+});
+
 test('S35: an unverified branch is not hidden by a longer one', async () => {
   const { store, base, question } = await trunk();
   await store.write(base, 'abc|def');
