@@ -46,6 +46,14 @@ test('a rollback to the same revision while e2d runs starts a lineage', async ()
   expect((await passing([fault('same-revision', 41, 45)])).lineages).toBe(2);
 });
 
+test.each([0, 10_000])(
+  'a rollback with repeated writes starts a lineage (read: %i ms)',
+  async (scanMs) => {
+    const faults = [fault('backup-stopped', 40, 60), fault('same-revision', 41, 45, 0.7)];
+    expect((await passing(faults, { workload: 'mixed', delayMs: 1_000, scanMs })).lineages).toBe(2);
+  },
+);
+
 test('another cluster at other endpoints prunes nothing of the original', async () => {
   const faults = [fault('backup-killed', 30, 150), fault('other-cluster', 40, 140, 0.9)];
   await passing(faults, { keepMs: 20_000, snapshotEveryMs: 30_000, verifyIntervalMs: 20_000 });

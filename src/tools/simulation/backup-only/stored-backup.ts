@@ -10,7 +10,7 @@ import type { Keyspace } from '../etcd/keyspace.ts';
 import type { StoreProcess } from '../machine.ts';
 import { ProcessTime } from '../process-time.ts';
 import { SeededRandom } from '../seeded-random.ts';
-import { applyChanges } from '../store/apply-changes.ts';
+import { replayPlan } from '../store/replay-plan.ts';
 import { SimulatedStore } from '../store/simulated-store.ts';
 import { StoreAccess } from '../store/store-access.ts';
 import type { BackupWorld } from './world.ts';
@@ -38,15 +38,14 @@ export function openBackup(world: BackupWorld): Promise<BackupReader> {
 
 /** Replays a plan. Returns null if the snapshot is past the point, which a real restore refuses. */
 export async function restore(
-  { entry, ranges, revision, isPinned }: RestorePlan,
+  plan: RestorePlan,
   backup: BackupReader,
   { store }: BackupWorld,
 ): Promise<Keyspace | null> {
+  const { entry, revision, isPinned } = plan;
   const data = store.objects.get(dataKey(entry.id));
   if (data?.kind !== 'data') throw new Error(`The plan names ${entry.id}, which has no data.`);
   if (isPinned && revision !== null && data.keyspace.revision > revision) return null;
-  const changes = [];
-  for await (const change of backup.changes(ranges)) changes.push(change);
   // The list of all writes is only needed for managed nodes, and is slow to hash.
-  return applyChanges({ ...data.keyspace, writes: [] }, changes);
+  return replayPlan(plan, { ...data.keyspace, writes: [] }, backup);
 }

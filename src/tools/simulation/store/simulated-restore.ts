@@ -21,7 +21,7 @@ import { askAllPorts } from '../../../cluster/restore/running-original.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { keyspaceOnDisk } from '../etcd/keyspace-stream.ts';
 import type { E2dProcess } from '../machine.ts';
-import { applyChanges } from './apply-changes.ts';
+import { replayPlan } from './replay-plan.ts';
 import { StoreAccess } from './store-access.ts';
 
 interface RestoreContext {
@@ -137,18 +137,16 @@ export async function fetchPlanned(
 }
 
 async function fetchContent(
-  { entry, ranges }: RestorePlan,
+  plan: RestorePlan,
   backup: BackupReader,
   context: RestoreContext,
 ): Promise<Keyspace> {
+  const { entry } = plan;
   const body = await accessOf(context).read(dataKey(entry.id), context);
   if (body.kind !== 'data' || body.damage !== null) {
     throw new E2dError(`${entry.id} is damaged.`, { code: 'E2D_SNAPSHOT_CORRUPT' });
   }
-  if (ranges.length === 0) return body.keyspace;
-  const changes = [];
-  for await (const change of backup.changes(ranges)) changes.push(change);
-  return applyChanges(body.keyspace, changes);
+  return replayPlan(plan, body.keyspace, backup);
 }
 
 async function refuseWhileMembersAnswer(

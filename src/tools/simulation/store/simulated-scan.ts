@@ -23,7 +23,10 @@ export function simulatedScan({ machine, time }: StoreProcess): ScanDatabase {
   };
 }
 
-function digestsOf({ changes, compactedAt, revision }: KeptHistory, from: number): KeyDigests {
+export function digestsOf(
+  { changes, compactedAt, revision }: KeptHistory,
+  from: number,
+): KeyDigests {
   const hashed = new KeyChanges();
   for (const change of changes) hashed.add(change.revision, eventOf(change));
   return KeyDigests.of(hashed, { first: Math.max(from, compactedAt), revision });

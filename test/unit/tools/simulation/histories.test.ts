@@ -22,7 +22,7 @@ test.each([1, 3] as const)(
   },
 );
 
-test.fails('writes after a revert to before a restore are not dropped', async () => {
+test('writes after a revert to before a restore are not dropped', async () => {
   const { run, put, strike, copyMachines, loseDisks, chosen } = await historyWorld();
   await put({ price: 'old' });
   const revert = copyMachines();
@@ -36,19 +36,26 @@ test.fails('writes after a revert to before a restore are not dropped', async ()
   expect(await loseDisks()).toEqual({ price: 'old', later: '1' });
 });
 
-test.fails('a revert that a stale listing hides leaves the later history restorable', async () => {
-  const { put, strike, copyMachines, loseDisks } = await historyWorld();
-  await put({ job: 'done' });
-  const revert = copyMachines();
-  const catchUp = strike('store-stale');
-  await put({ price: 'old', undone: '1', more: '1' });
-  await revert();
-  await put({ price: 'new', later: '1' });
-  catchUp();
-  expect(await loseDisks()).toEqual({ job: 'done', price: 'new', later: '1' });
-});
+test.each([
+  [0, { job: 'done', price: 'new', later: '1' }],
+  [1, { job: 'done', price: 'old', undone: '1', more: '1' }],
+])(
+  'after a revert that a stale listing hides, choice %i is one whole history',
+  async (at, keys) => {
+    const { put, strike, copyMachines, loseDisks, offeredPoints, restore } = await historyWorld();
+    await put({ job: 'done' });
+    const revert = copyMachines();
+    const catchUp = strike('store-stale');
+    await put({ price: 'old', undone: '1', more: '1' });
+    await revert();
+    await put({ price: 'new', later: '1' });
+    catchUp();
+    expect(await loseDisks()).toBeNull();
+    expect(await restore(offeredPoints()[at])).toEqual(keys);
+  },
+);
 
-test.fails('a requested snapshot is not joined to the log of another history', async () => {
+test('a requested snapshot is not joined to the log of another history', async () => {
   const { run, put, save, strike, copyMachines, loseDisks, said } = await historyWorld({
     delayMs: 5_000,
   });

@@ -31,7 +31,6 @@ export async function historyWorld(options: Parameters<typeof continuousBackupWo
     ...cluster,
     until,
     untilServing,
-    writer,
     status: () => statusOf(first),
     /** By default, each key gets its own segment. */
     async put(values: Readonly<Record<string, string>>, eachMs = 1_500) {
@@ -63,8 +62,14 @@ export async function historyWorld(options: Parameters<typeof continuousBackupWo
     },
     /** Loses all disks. Returns the keys that are restored automatically, or null if e2d waits. */
     loseDisks: async () => ((await cluster.lose()) === null ? null : restored()),
+    /** The arguments for `e2d restore` that status offers. */
+    offeredPoints: () =>
+      (statusOf(first)?.waitingFor?.remedies ?? []).flatMap((remedy) =>
+        remedy.kind === 'command' && remedy.args[0] === 'restore' ? remedy.args.slice(1, 2) : [],
+      ),
     /** Runs `e2d restore`, and returns the restored keys. */
-    async restore(point: string) {
+    async restore(point: string | undefined) {
+      if (point === undefined) throw new Error('Status does not offer this point.');
       await resultOf(run, runE2d(world, first, ['restore', point]), 40_000);
       return restored();
     },
