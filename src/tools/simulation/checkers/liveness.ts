@@ -15,11 +15,13 @@ import { runningNeighbourSizes } from '../neighbour.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
 import { notableStates } from '../state-text.ts';
 import { statusOf } from '../status-of.ts';
+import type { SimulatedStore } from '../store/simulated-store.ts';
 import type { World } from '../world.ts';
 import { lineageIn } from './backup-retention.ts';
 import { intactSnapshots } from './change-log.ts';
 import type { Checker, Violation } from './checker.ts';
 import { IsolationTracker } from './isolation.ts';
+import { unprovedSegments } from './unproved-segments.ts';
 
 /** A waiting node tries again at intervals, and gives no reason during an attempt. */
 const attemptMs = 2_000;
@@ -240,8 +242,16 @@ export function canRestore(world: World, copies: readonly ClusterId[] = []): boo
     expectedMachines(world).filter(isReady).length === machines.length &&
     ownSnapshots.length > 0 &&
     ownSnapshots.length + ofCopies.length === store.entries.length &&
-    store.damagedSegments.size === 0
+    store.damagedSegments.size === 0 &&
+    !endsUnproved(store)
   );
+}
+
+/** S35: only an operator may decide about last changes that were never compared with etcd. */
+function endsUnproved(store: SimulatedStore): boolean {
+  const [lastKey = ''] =
+    [...store.objects].findLast(([, { kind }]) => kind === 'segment' || kind === 'record') ?? [];
+  return unprovedSegments(store).has(lastKey);
 }
 
 /**

@@ -59,6 +59,8 @@ export class ExactPointsChecker implements BackupChecker {
   async #checkPoint(point: PointInTime, named: string | null, backup: BackupReader) {
     const plan = await backup.plan(point, requesterOf(named));
     if (plan.kind === 'refusal' || !isE2dEntry(plan.entry)) return;
+    // S35: an operator may ask for an unverified revision by its number, and is warned.
+    if (plan.isDoubtful && point.kind === 'revision') return;
     const { lineage } = plan.entry.record;
     const request = `${describePointInTime(point)}, planned in lineage ${lineage},`;
     const keyspace = await restore(plan, backup, this.#world).catch((error: unknown) => {

@@ -1,4 +1,5 @@
 import { dataKey } from '../../../../cluster/backup/listing/layout.ts';
+import { unprovedSegments } from '../../checkers/unproved-segments.ts';
 import type { StoreChange } from '../../store/simulated-store.ts';
 import type { BackupMachine } from '../backup-machine.ts';
 import type { BackupProcess } from '../backup-process.ts';
@@ -8,6 +9,7 @@ import type { BackupChecker, Report } from './backup-checker.ts';
 
 /**
  * S26: everything in a lineage belongs to one history, and no two processes write it in turns.
+ * S35: only changes that are marked as unverified may belong to another.
  * S22: it is never the history of a cluster behind a wrong endpoint.
  */
 export class OneHistoryChecker implements BackupChecker {
@@ -47,7 +49,9 @@ export class OneHistoryChecker implements BackupChecker {
       const data = store.objects.get(dataKey(id));
       return record.lineage !== lineage || data?.kind !== 'data' || history.has(data.keyspace);
     });
+    const unproved = unprovedSegments(store);
     const hasChanges = store.segments
+      .filter(([key]) => !unproved.has(key))
       .flatMap(([key, { changes }]) => (key.includes(`/${lineage}/`) ? changes : []))
       .every(({ revision, events }) => history.states.get(revision)?.events === eventsText(events));
     return hasSnapshots && hasChanges;
