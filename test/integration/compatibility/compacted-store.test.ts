@@ -70,6 +70,7 @@ test.for([latestReleaseCommit, secondReleaseCommit])(
 );
 
 test('commands use the merged objects, but a restore test also checks the originals', async () => {
+  for (const at of [5, 50, 155]) await rm(segmentFiles[at] ?? '');
   await truncate(segmentFiles[100] ?? '', 30);
   await expectLatestRestored(testedE2d, 'current');
   expect(await snapshotCommand(testedE2d, 'get-key', '/once')).toMatchObject({ stdout: 'found\n' });

@@ -7,6 +7,7 @@ import {
   coverageRecordKey,
   type StoredChangeLog,
 } from '../change-log/segments/change-log-layout.ts';
+import { readOriginalOrCopy } from '../change-log/segments/merged-copies.ts';
 import { endsOfSegment, type SegmentEnds } from '../change-log/segments/read-segment.ts';
 import type { SegmentSource } from '../change-log/unpacked-size.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
@@ -35,7 +36,11 @@ export async function readSegmentEnds(
   segment: Segment,
   { objects, keys, signal }: SegmentSource,
 ): Promise<SegmentEnds> {
-  return endsOfSegment(segment, await objects.read(segment.key, { signal }), keys);
+  return endsOfSegment(
+    segment,
+    await readOriginalOrCopy(segment.key, { objects, keys, signal }),
+    keys,
+  );
 }
 
 export async function readVerifiedRecord(

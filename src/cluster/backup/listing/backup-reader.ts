@@ -34,6 +34,7 @@ import {
 } from '../change-log/segments/change-log-layout.ts';
 import type { KeyFilter, LookupHints } from '../change-log/segments/key-index.ts';
 import { listChangeLogs } from '../change-log/segments/list-change-logs.ts';
+import { withMergedCopies } from '../change-log/segments/merged-copies.ts';
 import { readChangeLog } from '../change-log/segments/read-change-log.ts';
 import { RunningHash } from '../change-log/segments/running-hash.ts';
 import { ProofReader } from '../digests/proof-reader.ts';
@@ -372,6 +373,6 @@ export class BackupReader {
   }
 
   get #objects() {
-    return this.#store.catalogue.store.objects;
+    return withMergedCopies(this.#store.catalogue.store.objects, this.#store.keys);
   }
 }

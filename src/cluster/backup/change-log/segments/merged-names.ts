@@ -2,7 +2,7 @@ import type { SegmentName } from '../../../../../machines/backup/change-log-segm
 
 /**
  * An object that compaction wrote for a range of segments. It always has an index of their keys.
- * S26: it is only a cache. The restore planner never sees it, and every reader works without it.
+ * S26: every reader works without it. Its copies also take the place of deleted segments.
  */
 export interface MergedName {
   readonly first: number;

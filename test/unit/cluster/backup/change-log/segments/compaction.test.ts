@@ -15,6 +15,7 @@ import {
 import { readChangeLog } from '../../../../../../src/cluster/backup/change-log/segments/read-change-log.ts';
 import { readSegment } from '../../../../../../src/cluster/backup/change-log/segments/read-segment.ts';
 import { RunningHash } from '../../../../../../src/cluster/backup/change-log/segments/running-hash.ts';
+import { readSegmentEnds } from '../../../../../../src/cluster/backup/digests/stored-proofs.ts';
 import type { SnapshotKey } from '../../../../../../src/cluster/backup/formats/snapshot-key.ts';
 import { latin1Of } from '../../../../../../src/cluster/backup/key-history/key-selection.ts';
 import { BackupReader } from '../../../../../../src/cluster/backup/listing/backup-reader.ts';
@@ -252,6 +253,68 @@ describe('S26: the originals replace a merged object', () => {
     await backup.expectIntact();
     for (const prefix of backup.merged()) backup.objects.fail('read', code, { prefix });
     await backup.expectIntact();
+  });
+});
+
+describe('a deleted segment', () => {
+  const keys = [keyOf(9), key];
+  const remove = (backup: Backup, at: number) =>
+    backup.objects.remove(backup.segmentKeys[at] ?? '', { signal });
+
+  async function planLatest({ objects }: Backup) {
+    const from = objects.calls.length;
+    const reader = await BackupReader.open(
+      { catalogue: new Catalogue(objects.open()), keys },
+      { signal },
+    );
+    const plan = await reader.plan({ kind: 'latest' }, { lineages: [], etcdVersion: '3.9.0' });
+    return {
+      reader,
+      plan,
+      merged: new Set(objects.calls.slice(from).filter((call) => /merged/.test(call))),
+    };
+  }
+
+  test.each([
+    ['nowhere', [], 0],
+    ['at the start', [0], 1],
+    ['in two merged objects', [11, 12], 2],
+    ['at the end', [22, 23], 1],
+  ])('is read from its copy: %s', async (_, deleted, mergedReads) => {
+    for (const encryptionKey of [key, null]) {
+      const backup = await new Backup(encryptionKey).compacted(24);
+      const source = { objects: backup.objects, keys, signal };
+      const { segments } = await listChangeLog(backup.objects, backup.record, source);
+      const readEnds = () => Promise.all(segments.map((one) => readSegmentEnds(one, source)));
+      const ends = await readEnds();
+      for (const at of deleted) await remove(backup, at);
+      const { reader, plan, merged } = await planLatest(backup);
+      expect([plan.kind, merged.size]).toEqual(['plan', mergedReads]);
+      const changes: StoredRevision[] = [];
+      for await (const change of reader.changes(plan.ranges)) changes.push(change);
+      expect(textOf(changes)).toBe(textOf(backup.written));
+      await reader.checkOriginals(plan.ranges);
+      expect(await readEnds()).toEqual(ends);
+    }
+  });
+
+  test('S26: is a gap once no level has an intact copy', async () => {
+    const backup = await new Backup().compacted(145);
+    await remove(backup, 143);
+    const outcomes = [];
+    for (const level of [/merged-1/, /merged-2/]) {
+      const name = backup.merged(level).at(-1) ?? '';
+      backup.objects.put(name, (await backup.bytesOf(name)).subarray(0, -9));
+      outcomes.push((await planLatest(backup)).plan);
+    }
+    expect(outcomes).toMatchObject([{ kind: 'plan' }, { reason: 'gap' }]);
+  });
+
+  test('S1: is not left out because its copy is unreachable', async () => {
+    const backup = await new Backup().compacted(12);
+    await remove(backup, 11);
+    backup.objects.fail('read', 'E2D_STORE_UNREACHABLE', { prefix: backup.merged()[0] ?? '' });
+    await expect(planLatest(backup)).rejects.toThrow('E2D_STORE_UNREACHABLE');
   });
 });
 
