@@ -1,5 +1,13 @@
+import { outlivedLineages } from './lineage-ends.ts';
 import { ancestryIn, currentLineage, endedAncestorsOf, lastLineages } from './lineages.ts';
-import { isOwnedBy, labelOf, mayBeOwnedBy, mayHaveEnded, type RestoringNodes } from './owners.ts';
+import {
+  isOwnedBy,
+  labelOf,
+  mayBeOwnedBy,
+  mayHaveEnded,
+  mayHaveUndone,
+  type RestoringNodes,
+} from './owners.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
 import { type E2dEntry, isE2dEntry, snapshotsByLineage } from './snapshot-order.ts';
 
@@ -7,12 +15,17 @@ import { type E2dEntry, isE2dEntry, snapshotsByLineage } from './snapshot-order.
 
 /** Returns the lineages from which a lineage was copied while they kept running. */
 export function originalsOf(entries: readonly SnapshotEntry[], name: string): readonly string[] {
-  const [newest] = snapshotsByLineage(entries).get(name) ?? [];
+  const byLineage = snapshotsByLineage(entries);
+  const snapshots = byLineage.get(name) ?? [];
+  const [newest] = snapshots;
   if (newest?.seenBy === undefined) return [];
   const { lineage, replaces, snapshotId } = newest.record.parent ?? {};
   // A cluster that e2d does not manage records no lineage in its data.
   const origin = entries.filter(isE2dEntry).find(({ id }) => id === snapshotId)?.record.lineage;
-  return newest.seenBy.filter((one) => [lineage ?? origin, replaces].includes(one));
+  if (outlivedLineages(byLineage).has(name)) return [];
+  return newest.seenBy
+    .filter((one) => [lineage ?? origin, replaces].includes(one))
+    .filter((one) => !mayHaveUndone(byLineage.get(one) ?? [], snapshots));
 }
 
 /**

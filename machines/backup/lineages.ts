@@ -1,4 +1,5 @@
 import { externalLineages } from './external-lineages.ts';
+import { hasResumed, outlivedLineages } from './lineage-ends.ts';
 import { haveOtherOwners } from './owners.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
 import { snapshotIdSuffix } from './snapshot-id.ts';
@@ -35,6 +36,10 @@ interface Lineage {
   readonly parent: E2dEntry['record']['parent'];
   /** True if its parent may have kept running: it was restored manually, or is a copy (S33). */
   readonly isCopy?: boolean;
+  /** True if the lineage before it was in use again after the restore (S35). */
+  readonly isContested?: boolean;
+  /** The lineages that its machines went on with, if it is proved to have ended (S35). */
+  readonly outlivedBy?: readonly string[] | undefined;
   /** The newest first. */
   readonly entries: readonly E2dEntry[];
 }
@@ -96,16 +101,25 @@ export function ancestryIn(entries: readonly SnapshotEntry[]) {
     /** Follows the data, also from a copy to its original. */
     pathOf: (name: string): readonly string[] => pathOf(lineages, name),
     /** Follows the cluster through its own restores. */
-    livedBy(name: string): readonly string[] {
-      const lived = new Set([name]);
-      for (const later of lived) {
-        const { parent, isCopy } = lineages.get(later) ?? {};
-        const before = parent?.replaces ?? (isCopy ? null : parent?.lineage);
-        if (before) lived.add(before);
-      }
-      return [...lived];
-    },
+    livedBy: (name: string): readonly string[] => livedBy(lineages, name),
   };
+}
+
+function livedBy(lineages: Lineages, name: string): readonly string[] {
+  const lived = new Set([name]);
+  for (const later of lived) {
+    const { parent, isCopy } = lineages.get(later) ?? {};
+    const before = parent?.replaces ?? (isCopy ? null : parent?.lineage);
+    if (before) lived.add(before);
+  }
+  return [...lived];
+}
+
+/** Returns the last lineage with which operators replaced one, even if that still runs, or null. */
+export function replacementOf(entries: readonly SnapshotEntry[], name: string): string | null {
+  const lineages = lineagesOf(entries);
+  const next = [...lineages.values()].find(({ parent }) => parent?.replaces === name);
+  return next === undefined ? null : successorOf(lineages, next.name);
 }
 
 function historyOf(
@@ -128,7 +142,8 @@ function historyOf(
 /**
  * Returns the lineages that a cluster may have had when it was lost: the one that a node remembers,
  * and every lineage that continues from the end of one already found. Such a lineage may be a
- * drill, or the real cluster that continued without that node. Only an operator can tell.
+ * drill, or the real cluster that continued without that node. Only an operator can tell. The same
+ * holds for the other side of a fork, unless that is proved to have ended (S35).
  */
 export function lineagesSince(entries: readonly SnapshotEntry[], known: string): readonly string[] {
   const lineages = lineagesOf(entries);
@@ -136,8 +151,14 @@ export function lineagesSince(entries: readonly SnapshotEntry[], known: string):
   for (const earlier of found) {
     const lineage = lineages.get(earlier);
     if (lineage === undefined) continue;
-    const successors = [...lineages.values()].filter((one) => continuesLineage(one, lineage));
-    for (const { name } of successors) if (!found.includes(name)) found.push(name);
+    const successors = [...lineages.values()].flatMap((one) => {
+      const isNext = continuesLineage(one, lineage);
+      if (!isContestedBy(one, earlier)) return isNext ? [one.name] : [];
+      if (!isNext && one.parent?.replaces === undefined) return [];
+      return leavesOf(lineages).filter((leaf) => livedBy(lineages, leaf).includes(one.name));
+    });
+    for (const name of [...successors, ...(lineage.outlivedBy ?? [])])
+      if (!found.includes(name)) found.push(name);
   }
   return found;
 }
@@ -156,7 +177,7 @@ export function endedAncestorsOf(
     const child = lineages.get(later);
     const before = lineages.get(child?.parent?.replaces ?? child?.parent?.lineage ?? '');
     const [first, last] = [child?.entries.at(-1), before?.entries[0]];
-    if (!child?.parent || !before || !first || !last || child.isCopy) break;
+    if (!child?.parent || !before || !first || !last || child.isCopy || child.isContested) break;
     const isReplaced = child.parent.replaces !== undefined || continuesLineage(child, before);
     // A lineage that an operator replaced may still run, for example behind a partition.
     if (isReplaced && takenAtMs(last) <= takenAtMs(first)) lived.add(before.name);
@@ -173,9 +194,10 @@ export function branchPointsOf(entries: readonly SnapshotEntry[], name: string):
   const lineages = lineagesOf(entries);
   const lineage = lineages.get(name);
   if (lineage === undefined) return [];
+  const isUndone = (child: Lineage) => isContestedBy(child, name) || child.outlivedBy !== undefined;
   return [...lineages.values()].flatMap((descendant) => {
     const { parent } = descendant;
-    if (parent?.lineage !== name || descendant.isCopy) return [];
+    if (parent?.lineage !== name || descendant.isCopy || isUndone(descendant)) return [];
     return parent.replaces !== undefined || continuesLineage(descendant, lineage) ? [parent] : [];
   });
 }
@@ -202,12 +224,19 @@ export function takeoverPoints(entries: readonly SnapshotEntry[]): ReadonlyMap<E
 
 function lineagesOf(entries: readonly SnapshotEntry[]): Lineages {
   const byLineage = snapshotsByLineage(entries);
+  const outlived = outlivedLineages(byLineage);
   return new Map(
     [...byLineage].map(([name, snapshots]) => {
-      const recorded = { name, parent: parentOf(snapshots, entries), entries: snapshots };
-      return [name, withCopyMarked(recorded, byLineage)];
+      const parent = parentOf(snapshots, entries);
+      const before = byLineage.get(parent?.replaces ?? parent?.lineage ?? '') ?? [];
+      const fate = { isContested: hasResumed(before, snapshots), outlivedBy: outlived.get(name) };
+      return [name, withCopyMarked({ name, parent, entries: snapshots, ...fate }, byLineage)];
     }),
   );
+}
+
+function isContestedBy({ parent, isContested }: Lineage, name: string): boolean {
+  return isContested === true && (parent?.replaces ?? parent?.lineage) === name;
 }
 
 /**
@@ -262,13 +291,18 @@ function pathOf(lineages: Lineages, leaf: string): string[] {
 function leavesOf(lineages: Lineages): string[] {
   const all = [...lineages.values()];
   const isSuperseded = (lineage: Lineage) =>
-    all.some(({ parent }) => parent?.replaces === lineage.name) ||
-    all.some((child) => continuesLineage(child, lineage));
+    all.some(
+      (child) =>
+        (child.parent?.replaces === lineage.name || continuesLineage(child, lineage)) &&
+        !isContestedBy(child, lineage.name),
+    );
   const leaves = all.filter((lineage) => !isSuperseded(lineage)).map(({ name }) => name);
   const reached = new Set(leaves.flatMap((name) => pathOf(lineages, name)));
   const isDiscarded = (name: string) => reached.has(successorOf(lineages, name));
   const unreached = [...lineages.keys()].filter((name) => !reached.has(name) && !isDiscarded(name));
-  return [...leaves, ...unreached].sort();
+  const ends = [...leaves, ...unreached].sort();
+  const open = ends.filter((name) => lineages.get(name)?.outlivedBy === undefined);
+  return open.length > 0 ? open : ends;
 }
 
 /**
@@ -298,7 +332,9 @@ function successorOf(lineages: Lineages, name: string): string {
   const visited = new Set([name]);
   let last = name;
   for (;;) {
-    const next = [...lineages.values()].find(({ parent }) => parent?.replaces === last)?.name;
+    const next = [...lineages.values()].find(
+      ({ parent, isContested }) => parent?.replaces === last && !isContested,
+    )?.name;
     if (next === undefined || visited.has(next)) return last;
     visited.add(next);
     last = next;

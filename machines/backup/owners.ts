@@ -1,4 +1,4 @@
-import { isListedAt } from '../quorum.ts';
+import { isListedAt, quorumOf, votersOf } from '../quorum.ts';
 import type { E2dEntry } from './snapshot-order.ts';
 
 /** The nodes that are looking for a backup to restore. */
@@ -53,6 +53,40 @@ export function haveOtherOwners(a: Snapshots, b: Snapshots): boolean {
   ];
   const peerUrls = urlsOf(a);
   return !urlsOf(b).some((url) => isListedAt({ peerUrls }, url));
+}
+
+interface Machines extends Pick<E2dEntry['record'], 'members'> {
+  readonly gossipLabel?: string | null | undefined;
+}
+
+/** Tells whether every quorum of one cluster shares an address with every quorum of the other. */
+export function needSameMachines(a: Machines | undefined, b: Machines | undefined): boolean {
+  if (a === undefined || b === undefined) return false;
+  const labels = [a.gossipLabel, b.gossipLabel];
+  if (!labels.includes(undefined) && labels[0] !== labels[1]) return false;
+  const [ours, theirs] = [votersOf(a.members), votersOf(b.members)];
+  const shared = ours.filter(({ peerUrls }) =>
+    peerUrls.some((url) => theirs.some((member) => isListedAt(member, url))),
+  );
+  const spareOf = (voters: number) => Math.max(0, voters - quorumOf(voters));
+  return shared.length > spareOf(ours.length) + spareOf(theirs.length);
+}
+
+/** Tells whether the cluster of `by` recorded that it is alive after it saw a lineage. */
+export function wasSeenBy([newest]: Snapshots, [by]: Snapshots): boolean {
+  return by !== undefined && newest?.seenBy?.includes(by.record.lineage) === true;
+}
+
+export function haveRunTogether(a: Snapshots, b: Snapshots): boolean {
+  return wasSeenBy(a, b) && wasSeenBy(b, a);
+}
+
+/** Tells whether a lineage that runs after its child suggests a rollback, and not a copy. */
+export function mayHaveUndone(before: Snapshots, child: Snapshots): boolean {
+  const [earlier, later] = [before[0]?.record, child[0]?.record];
+  if (earlier?.external) return false;
+  const isInPlace = later?.parent?.replaces === earlier?.lineage && !haveOtherOwners(before, child);
+  return (isInPlace || needSameMachines(earlier, later)) && !haveRunTogether(before, child);
 }
 
 export function describeMember({ name, id, peerUrls }: E2dEntry['record']['members'][number]) {

@@ -12,7 +12,7 @@ export interface RollBack {
 }
 
 /** How long an operator is warned about a rollback, which may have been a mistake. */
-const rollbackWarningMs = 7 * 86_400_000;
+export const rollbackWarningMs = 7 * 86_400_000;
 
 /** Finds all rollbacks in a cluster's history, latest first. */
 export function rollBacksIn(newestFirst: readonly E2dEntry[]): readonly RollBack[] {

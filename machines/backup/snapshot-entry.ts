@@ -18,6 +18,8 @@ export type SnapshotEntry = {
        * have taken over from this snapshot, and is absent if no later changes are stored.
        */
       readonly changesUpTo?: number;
+      /** The same on a lineage's newest snapshot, if it is past a recorded `LineageEnd`. */
+      readonly storedUpTo?: number;
       /** The lineages whose clusters recorded that they are alive after they saw this one (S33). */
       readonly seenBy?: readonly string[];
       /**

@@ -33,6 +33,13 @@ export interface Series {
   readonly sinceMs: number;
 }
 
+/** The newest snapshot and the last revision that a lineage had in the backup store. */
+export interface LineageEnd {
+  readonly lineage: string;
+  readonly snapshotId: string;
+  readonly revision: number;
+}
+
 /** A snapshot's metadata, stored as `e2d.json` alongside its data. It is complete when written. */
 export interface SnapshotRecord {
   readonly version: 1;
@@ -43,6 +50,10 @@ export interface SnapshotRecord {
   readonly lineage: string;
   /** The lineage and snapshot that the cluster was restored from. Null if it was bootstrapped. */
   readonly parent: LineageParent | null;
+  /** The end of the lineage whose later writes the restore discarded (S35). */
+  readonly parentEnd?: LineageEnd;
+  /** The ends of other branches, after which this one had quorum on their machines (S35). */
+  readonly outlived?: readonly LineageEnd[];
   /** When the lineage's first snapshot was taken. Earlier releases do not record it. */
   readonly lineageSinceMs?: number;
   /** etcd's cluster ID. Earlier releases do not record it. */

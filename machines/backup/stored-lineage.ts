@@ -14,12 +14,15 @@ import {
   takenAtMs,
 } from './snapshot-order.ts';
 import type { SnapshotRecord } from './snapshot-record.ts';
+import { mustShowItIsInUse } from './undone-restores.ts';
 
 /** What the listing shows of a lineage, for a node that is about to add a snapshot to it. */
 export interface StoredLineageState {
   readonly newest: E2dEntry | null;
   /** True if an unreadable snapshot may be newer than `newest`. */
   readonly isInDoubt: boolean;
+  /** S35: only a new snapshot can show that this lineage is in use, and not another branch. */
+  readonly isContested?: true;
   /** The changes stored after the lineage's snapshots. Absent if there are none. */
   readonly changes?: {
     /** The last stored revision. */
@@ -44,7 +47,8 @@ export function storedLineageState(
 ): StoredLineageState {
   const newest = snapshotsByLineage(entries).get(lineage)?.[0] ?? null;
   const unread = unknown.filter((one) => one.isOwn && (one.lineage ?? lineage) === lineage);
-  return { newest, isInDoubt: unread.some((one) => newest === null || mayBeNewer(one, newest)) };
+  const isInDoubt = unread.some((one) => newest === null || mayBeNewer(one, newest));
+  return { newest, isInDoubt, ...(mustShowItIsInUse(entries, lineage) && { isContested: true }) };
 }
 
 /** The cluster as it is now, and the key that its next snapshot would be encrypted with. */
@@ -64,10 +68,11 @@ function hasOtherLabel(record: SnapshotRecord, { gossipLabel }: CurrentCluster):
  * current key, and the cluster has not changed since. Otherwise returns null.
  */
 export function newestIfCurrent(
-  { newest }: Pick<StoredLineageState, 'newest'>,
+  { newest, isContested }: Pick<StoredLineageState, 'newest' | 'isContested'>,
   now: CurrentCluster,
 ): SnapshotRecord | null {
   if (newest === null || defectOf(newest) !== null) return null;
+  if (isContested) return null;
   if (newest.proof?.withoutChanges !== undefined) return null;
   const { record } = newest;
   // An operator who has rotated the key may discard the previous one.
@@ -82,14 +87,14 @@ export function newestIfCurrent(
  * null.
  */
 export function newestToContinue(
-  { newest, isInDoubt }: StoredLineageState,
+  { newest, isInDoubt, isContested }: StoredLineageState,
   now: CurrentCluster,
   { nowMs, withinMs }: { readonly nowMs: number; readonly withinMs: number },
 ): SnapshotRecord | null {
   if (newest === null || isInDoubt || defectOf(newest) !== null) return null;
   const { record } = newest;
   if (record.encryptionKeyId !== now.encryptionKeyId || isBehind(now, record)) return null;
-  if (hasOtherLabel(record, now)) return null;
+  if (isContested || hasOtherLabel(record, now)) return null;
   // A snapshot that is dated in the future was taken with a wrong clock.
   if (Math.abs(nowMs - takenAtMs(newest)) >= withinMs) return null;
   return votersKeyOf(record.members) === votersKeyOf(now.members) ? record : null;

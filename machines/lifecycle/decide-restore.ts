@@ -283,12 +283,11 @@ function decideSnapshot(facts: LifecycleFacts, situation: string): Decision {
     };
   }
   if (store === 'ambiguous') {
+    const question = facts.storeSentence ?? 'The backup store has several lineages';
     return {
       kind: 'ask',
       rule: 'S6',
-      reason:
-        `${situation}. The backup store has snapshots of several lineages, and e2d cannot tell ` +
-        'which to restore',
+      reason: `${situation}. ${question.replace(/\.$/, '')}`,
       ...advise(
         takeAction(
           'choose-backup',

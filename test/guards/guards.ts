@@ -31,6 +31,7 @@ import { secretGuards } from './secret-guards.ts';
 import { shutdownGuards } from './shutdown-guards.ts';
 import { sizeGuards } from './size-guards.ts';
 import { splitGuards } from './split-guards.ts';
+import { undoneRestoreGuards } from './undone-restore-guards.ts';
 import { verificationGuards } from './verification-guards.ts';
 import { versionGuards } from './version-guards.ts';
 import { wiringGuards } from './wiring-guards.ts';
@@ -72,6 +73,7 @@ export const guards: readonly Guard[] = [
   ...splitGuards,
   ...readinessGuards,
   ...copyGuards,
+  ...undoneRestoreGuards,
   ...encryptionGuards,
 ];
 

@@ -11,15 +11,9 @@ import { mayBeNewer } from '../stored-lineage.ts';
 import { hasSnapshot } from '../timeline.ts';
 import { type Branch, branchesOf } from './branches.ts';
 import { type Answer, chooseBranch } from './forks.ts';
-import {
-  ambiguous,
-  gapBefore,
-  refusal,
-  refusePoint,
-  revisions,
-  unusableReason,
-} from './refusals.ts';
+import { gapBefore, refusal, refusePoint, revisions, unusableReason } from './refusals.ts';
 import { compactedIn, newestIn } from './runs.ts';
+import { askForLineage } from './several-lineages.ts';
 import type { Outcome, Refusal, Requester, RestorePlan, StoreContents } from './types.ts';
 import { refuseDiverged, refuseDoubtful, undoubted } from './unverified-end.ts';
 import {
@@ -58,7 +52,7 @@ export function candidatesOf({ entries, unknown }: Snapshots, requester: Request
 export function planLatest(all: StoreContents, requester: Requester): Outcome {
   const contents = withoutOtherLineages(all, requester);
   const found = candidatesOf(contents, requester);
-  if (found.ambiguous !== null) return ambiguous(found.ambiguous);
+  if (found.ambiguous !== null) return askForLineage(found.ambiguous, contents);
   const failed = (entry: SnapshotEntry) => requester.unusable?.has(entry.id) === true;
   const firstIndex = found.candidates.findIndex((entry) => !failed(entry));
   const first = found.candidates[firstIndex];

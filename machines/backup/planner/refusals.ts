@@ -27,7 +27,7 @@ export function ambiguous(lineages: readonly string[]): Refusal {
   const names = lineages.join(', ');
   return refusal(
     'ambiguous',
-    `Cannot tell which lineage to restore. The backup store holds several: ${names}.`,
+    `The backup store has several lineages, and e2d cannot tell which to restore: ${names}.`,
   );
 }
 

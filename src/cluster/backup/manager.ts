@@ -217,7 +217,12 @@ export class StoreManager implements SnapshotManager {
     const point = isPlanned
       ? await pointInsteadOfLatest(backup, requester).catch(withoutPoint)
       : null;
-    const reading = { ...listed, ...(point && { point }) };
+    const question =
+      listed.fact === 'ambiguous'
+        ? await backup.plan({ kind: 'latest' }, requester).catch(withoutPoint)
+        : null;
+    const sentence = question?.kind === 'refusal' ? question.message : listed.sentence;
+    const reading = { ...listed, sentence, ...(point && { point }) };
     if (!snapshots.config.controlStore) return reading;
     const { commands, owner } = await readControl(snapshots.catalogue.store.objects, { signal });
     const newestTakenAt = listing.entries

@@ -1,6 +1,4 @@
 import { defectOf, reportedTestOutcome } from '../../../machines/backup/defects.ts';
-import { type CurrentLineage, currentLineage } from '../../../machines/backup/lineages.ts';
-import { type RollBack, recentRollBack } from '../../../machines/backup/rollbacks.ts';
 import { snapshotsWithTests } from '../../../machines/backup/series.ts';
 import {
   type E2dEntry,
@@ -10,7 +8,6 @@ import {
 } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import { storedLineageState } from '../../../machines/backup/stored-lineage.ts';
-import { shellQuote } from '../../../machines/shell-quote.ts';
 import type { StoreAges } from '../../../machines/status-report.ts';
 import { type StatusWarning, warningsOfKind } from '../../../machines/status-warning.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
@@ -32,6 +29,7 @@ import {
   restoreTestStatus,
   untestedMs,
 } from './reports/restore-test-status.ts';
+import { rollbackWarnings } from './reports/rollback-warnings.ts';
 import { SharedStoreWatch } from './shared-store-watch.ts';
 import { SnapshotArrivalWatch } from './snapshots/snapshot-arrival-watch.ts';
 
@@ -139,10 +137,7 @@ export class StoreWatch {
   #watching: Promise<void> | null = null;
   /** A warning if the location holds a different backup store than expected, or null. */
   #wrongStoreWarning: string | null = null;
-  /** A warning if the cluster was recently rolled back, or null. */
-  #rollbackWarning: string | null = null;
-  /** A warning if the backup store has snapshots of a cluster that replaced this one, or null. */
-  #successorWarning: string | null = null;
+  #rollbackWarnings: readonly (string | null)[] = [];
   /** A warning if no new snapshots are arriving, or null. */
   #stalledWarning: string | null = null;
   /** Null until the store was read for the first time. */
@@ -199,9 +194,9 @@ export class StoreWatch {
     const { latest } = restoreTestStatus(this.#lastRead?.own ?? [], this.#deps.clock.wallTime());
     const shared = this.sharing.active.map(({ warning }) => warning);
     return [
-      ...warningsOfKind('backup-store', [this.#wrongStoreWarning, this.#successorWarning]),
+      ...warningsOfKind('backup-store', [this.#wrongStoreWarning]),
       ...warningsOfKind('shared-backup-store', shared),
-      ...warningsOfKind('backup-store', [this.#rollbackWarning, this.#stalledWarning]),
+      ...warningsOfKind('backup-store', [...this.#rollbackWarnings, this.#stalledWarning]),
       ...warningsOfKind('backup-store', [failedRestoreTestWarning(latest)]),
     ];
   }
@@ -316,8 +311,7 @@ export class StoreWatch {
       this.#store.onGap?.(gap);
     }
     const nowMs = clock.wallTime().getTime();
-    this.#rollbackWarning = rollBackWarning(recentRollBack(entries, { lineage, nowMs }));
-    this.#successorWarning = successorWarning(currentLineage(entries, lineage), lineage);
+    this.#rollbackWarnings = rollbackWarnings(entries, { lineage, nowMs });
     const { newest, isInDoubt } = storedLineageState({ entries, unknown }, lineage);
     const overdueMs = this.#arrivals.overdueMs({
       newest: latestProgress(newest?.record ?? null, changes),
@@ -418,16 +412,6 @@ export function agesOf(
   };
 }
 
-/** Warns if a restore has replaced `own`, the lineage of this cluster. */
-function successorWarning(current: CurrentLineage, own: string): string | null {
-  if (current.kind !== 'one' || current.lineage === null || current.lineage === own) return null;
-  return (
-    `the backup store has snapshots of lineage ${current.lineage}, with which an operator ` +
-    `replaced this cluster (lineage ${own}); both clusters may accept writes, so stop the one ` +
-    'that is not in use'
-  );
-}
-
 function wrongStoreWarning(problem: unknown): string | null {
   const isWrongStore = problem instanceof E2dError && problem.code === 'E2D_STORE_STRANGE';
   return isWrongStore ? problem.message : null;
@@ -438,15 +422,5 @@ function noNewSnapshotsWarning({ store }: StoreView['catalogue'], overdueMs: num
     `this node has seen no new backup in ${store.objects.place} for ` +
     `${Math.round(overdueMs / 60_000)} min, although the cluster has new writes; either backups ` +
     'are failing, or the nodes do not share that location'
-  );
-}
-
-function rollBackWarning(rollBack: RollBack | null): string | null {
-  if (rollBack === null) return null;
-  const { id, record } = rollBack.abandoned;
-  return (
-    `the cluster was rolled back to an older state before ${rollBack.since.record.takenAt}; ` +
-    `the discarded writes are only in snapshot ${id} (revision ${record.revision}) and older ` +
-    `ones; to undo the rollback and discard all writes since, run "e2d restore ${shellQuote(id)}"`
   );
 }

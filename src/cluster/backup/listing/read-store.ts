@@ -1,5 +1,6 @@
 import type { Candidates, SkippedSnapshot } from '../../../../machines/backup/candidates.ts';
 import { candidatesOf } from '../../../../machines/backup/planner/latest.ts';
+import { ambiguous } from '../../../../machines/backup/planner/refusals.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../../../../machines/backup/snapshot-entry.ts';
 import type { StoreReading } from '../../../../machines/backup/snapshot-facts.ts';
 import { idInSource, isOwnData } from '../../../../machines/backup/snapshot-id.ts';
@@ -46,11 +47,7 @@ function classifyListing(
   candidates: Candidates,
 ): StoreReading {
   if (candidates.ambiguous !== null) {
-    const lineages = candidates.ambiguous.join(', ');
-    return {
-      fact: 'ambiguous',
-      sentence: `the backup store has snapshots of lineages ${lineages}`,
-    };
+    return { fact: 'ambiguous', sentence: ambiguous(candidates.ambiguous).message };
   }
   const [first] = candidates.candidates;
   if (first !== undefined && candidates.inDoubt.length > 0) {

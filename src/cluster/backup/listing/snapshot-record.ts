@@ -7,6 +7,7 @@ import type {
 const digest = z.string().regex(/^[0-9a-f]{64}$/);
 const count = z.int().nonnegative();
 const content = z.object({ sizeBytes: count, sha256: digest });
+const lineageEnd = z.object({ lineage: z.string(), snapshotId: z.string(), revision: count });
 
 const memberSchema = z.object({
   id: z.string(),
@@ -41,6 +42,8 @@ export const snapshotRecordSchema = z.object({
       leftBehind: z.string().exactOptional(),
     })
     .nullable(),
+  parentEnd: lineageEnd.exactOptional(),
+  outlived: z.array(lineageEnd).exactOptional(),
   lineageSinceMs: z.int().exactOptional(),
   clusterId: z.string().exactOptional(),
   gossipLabel: z.string().nullable().exactOptional(),

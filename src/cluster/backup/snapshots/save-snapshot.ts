@@ -41,6 +41,8 @@ export type SnapshotDescription = Pick<
   SnapshotRecord,
   | 'lineage'
   | 'parent'
+  | 'parentEnd'
+  | 'outlived'
   | 'external'
   | 'gossipLabel'
   | 'requiredSize'
@@ -237,6 +239,7 @@ function recordOf(
   const previous = past.newest?.record;
   const { clusterId = previous?.clusterId } = status;
   const { gossipLabel = previous?.gossipLabel } = describe;
+  const { parentEnd = previous?.parentEnd, outlived = previous?.outlived } = describe;
   const lineageSinceMs = previous === undefined ? takenAtMs : previous.lineageSinceMs;
   const startsEncryption = previous?.encryptionKeyId === null && packed.encryptionKeyId !== null;
   return {
@@ -245,6 +248,8 @@ function recordOf(
     takenAt: utcSeconds(takenAtMs),
     lineage: describe.lineage,
     parent: describe.parent,
+    ...(parentEnd && { parentEnd }),
+    ...(outlived && { outlived }),
     ...(lineageSinceMs !== undefined && { lineageSinceMs }),
     ...(clusterId !== undefined && { clusterId }),
     ...(gossipLabel !== undefined && { gossipLabel }),

@@ -21,6 +21,7 @@ import type { SnapshotRequest } from '../host.ts';
 import type { Listing } from '../listing/read-catalogue.ts';
 import type { OpenSnapshots } from '../open-snapshots.ts';
 import { snapshotSourceOf } from './member-snapshot-source.ts';
+import { readLineageEnds } from './read-lineage-ends.ts';
 import type { SaveEnvironment } from './save-snapshot.ts';
 import type { OnProgress } from './snapshot-source.ts';
 import { storeSnapshot } from './store-snapshot.ts';
@@ -59,6 +60,9 @@ export async function takeAndUploadSnapshot(
   const { storedEnd, ...changes } = await lastStoredChanges(snapshots, compared);
   const past = { ...storedLineageState(seen, lineage), ...changes };
   const cluster = await checkedClusterRecord(request);
+  const parent = cluster.parent ?? null;
+  const { objects } = snapshots.catalogue.store;
+  const ends = external ? {} : await readLineageEnds(objects, seen.entries, { ...request, parent });
   // Read this before the data, so that a change of users that the snapshot misses is detected
   // later.
   const usersMark =
@@ -69,7 +73,8 @@ export async function takeAndUploadSnapshot(
     listing: seen,
     describe: {
       lineage,
-      parent: cluster.parent ?? null,
+      parent,
+      ...ends,
       ...(external && { external: originOf(seen.entries, lineage, external) }),
       ...(request.gossipLabel !== undefined && { gossipLabel: request.gossipLabel }),
       requiredSize: request.requiredSize,

@@ -1,10 +1,16 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../../support/cluster.ts';
 import { clientPairs, fill } from '../../../support/keyspace.ts';
+import { requestRestoreWhenReady, waitForNewLineage } from '../../../support/recovery.ts';
 import { fileTestStore, testStoreAt } from '../../../support/shelf.ts';
-import { expectSameKeys, newLineage, waitForMarkers } from '../../../support/total-loss.ts';
+import {
+  expectSameKeys,
+  longTimeoutFlags,
+  newLineage,
+  waitForMarkers,
+} from '../../../support/total-loss.ts';
 import { staysTrue, waitUntil } from '../../../support/wait-until.ts';
 
 /** This is longer than the interval between two reads of the backup store. */
@@ -68,7 +74,7 @@ test('after a disk is reverted, written to and lost, the latest writes are resto
   const isWarned = async () =>
     (await node.report()).warnings
       .join()
-      .includes(`discard all writes since, run "e2d restore ${abandoned.id}"`);
+      .includes(`discard all writes since, run "e2d restore ${abandoned.id}@latest"`);
   await waitUntil(isWarned, { what: 'status reports the rollback', withinMs: 20_000, explain });
   const pairs = await clientPairs(node.endpoint);
   await waitForMarkers(cluster, latest);
@@ -97,11 +103,48 @@ test('after a disk is reverted, written to and lost, the latest writes are resto
   expect(missing).toMatchObject({ rule: 'S1', sentence: expect.stringContaining(name) });
   renameSync(`${directory}.newest`, join(directory, name));
   await cluster.isHealthy();
-  await newLineage(cluster, abandoned.lineage);
+  const lineage = await newLineage(cluster, abandoned.lineage);
   await expectSameKeys(cluster, { pairs });
   await waitUntil(isWarned, {
     what: 'status reports the rollback after the restore',
     withinMs: 20_000,
     explain,
   });
+
+  // S35: the whole machine is reverted to before an operator's restore, and later replaced.
+  const point = await shelf.hasSnapshot(0, { lineage });
+  await node.killBoth();
+  const disks = [node.dataDir, join(dirname(node.dataDir), 'machine')];
+  for (const disk of disks)
+    cpSync(disk, `${disk}.copy`, { recursive: true, filter: (path) => !path.endsWith('.sock') });
+  cluster.start();
+  await cluster.isHealthy();
+  await requestRestoreWhenReady(node, { kind: 'goBack', snapshotId: point.id, lineage });
+  const undone = await waitForNewLineage(cluster, lineage);
+  await shelf.hasSnapshot(await fill(node.gateway, 20, 'undone'), { lineage: undone });
+  await node.killBoth();
+  for (const disk of disks) {
+    rmSync(disk, { recursive: true });
+    renameSync(`${disk}.copy`, disk);
+  }
+  cluster.start();
+  await cluster.isHealthy();
+  await shelf.hasSnapshot(await fill(node.gateway, 30, 'continued'), { lineage });
+  const offer = RegExp(`rolled back to before .* lineage ${undone};.*"e2d restore (\\S+)"`);
+  const wayBack = await waitUntil(
+    async () => offer.exec((await node.report()).warnings.join('\n'))?.[1],
+    { what: 'status reports the undone restore', withinMs: 20_000, explain },
+  );
+  const preview = await node.run('restore', wayBack, '--dry-run', ...longTimeoutFlags);
+  expect(preview, preview.stderr).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining(undone),
+  });
+  const continued = await clientPairs(node.endpoint);
+  await node.killBoth();
+  for (const disk of disks) rmSync(disk, { recursive: true });
+  cluster.start();
+  await cluster.isHealthy();
+  await newLineage(cluster, lineage);
+  await expectSameKeys(cluster, { pairs: continued });
 });

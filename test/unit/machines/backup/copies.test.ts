@@ -112,7 +112,8 @@ describe('S33: once the original has recorded that it is alive', () => {
     const parent = { lineage: 'live', snapshotId: 'own', revision: 10, replaces: 'live' };
     expect(await restored(shared({ copy: { parent } }), { lineages: ['live'] })).toBe('live');
     const inPlace = shared({ copy: { parent, ...takenOn(['a1']) } });
-    expect(await restored(inPlace, { lineages: ['live'] })).toBe('copy');
+    expect(await restored(inPlace, { lineages: ['live'] })).toBe('ambiguous');
+    expect(await restored(inPlace.alive('copy', 'live', 2), { lineages: ['live'] })).toBe('copy');
   });
 
   test('the copy does not prune the original', async () => {

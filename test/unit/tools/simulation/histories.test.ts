@@ -22,7 +22,7 @@ test.each([1, 3] as const)(
   },
 );
 
-test.fails('writes after a revert to before a restore are not dropped', async () => {
+test('writes after a revert to before a restore are not dropped', async () => {
   const { run, put, strike, copyMachines, loseDisks, chosen } = await historyWorld();
   await put({ price: 'old' });
   const revert = copyMachines();

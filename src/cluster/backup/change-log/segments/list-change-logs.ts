@@ -1,9 +1,15 @@
 import { parseSegmentName } from '../../../../../machines/backup/change-log-segments.ts';
 import { lastSnapshots } from '../../../../../machines/backup/external-lineages.ts';
 import { historyOf } from '../../../../../machines/backup/histories.ts';
+import { recordedEnds } from '../../../../../machines/backup/lineage-ends.ts';
 import { takeoverPoints } from '../../../../../machines/backup/lineages.ts';
-import { minLogs, windowSizes } from '../../../../../machines/backup/planner/view.ts';
+import { lowestId, minLogs, windowSizes } from '../../../../../machines/backup/planner/view.ts';
 import type { SnapshotEntry } from '../../../../../machines/backup/snapshot-entry.ts';
+import {
+  type E2dEntry,
+  latestHistory,
+  snapshotsByLineage,
+} from '../../../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../../../machines/backup/snapshot-record.ts';
 import type {
   Bounds,
@@ -89,7 +95,50 @@ export async function withLaterChanges(
     const changesUpTo = lastRevisionIn(await objects.list(directory, { signal, after }));
     if (changesUpTo > revision) later.set(origin, { ...origin, changesUpTo });
   }
+  const marked = entries.map((entry) => later.get(entry) ?? entry);
+  return withChangesPastEnds(objects, marked, { signal });
+}
+
+/** S35: sets `storedUpTo` where a lineage has changes after the end that another has recorded. */
+async function withChangesPastEnds(
+  objects: ObjectStore,
+  entries: readonly SnapshotEntry[],
+  bounds: Bounds,
+): Promise<readonly SnapshotEntry[]> {
+  const byLineage = snapshotsByLineage(entries);
+  const ends = new Map<string, number>();
+  for (const { parentEnd, outlived } of [...byLineage.values()].map(recordedEnds)) {
+    for (const { lineage, revision } of outlived.concat(parentEnd ?? []))
+      ends.set(lineage, Math.min(revision, ends.get(lineage) ?? revision));
+  }
+  const later = new Map<SnapshotEntry, SnapshotEntry>();
+  for (const [lineage, revision] of ends) {
+    const snapshots = byLineage.get(lineage) ?? [];
+    const [newest] = snapshots;
+    const storedUpTo = await lastChangeAfter(objects, snapshots, revision, bounds);
+    if (newest && storedUpTo > revision) later.set(newest, { ...newest, storedUpTo });
+  }
   return entries.map((entry) => later.get(entry) ?? entry);
+}
+
+/**
+ * Returns the last revision in the change log of a lineage's latest history. It may be too low if
+ * no segment starts after `revision`.
+ */
+export async function lastChangeAfter(
+  objects: ObjectStore,
+  newestFirst: readonly E2dEntry[],
+  revision: number,
+  { signal }: Bounds,
+): Promise<number> {
+  const history = latestHistory(newestFirst);
+  const lineage = history[0]?.record.lineage;
+  if (lineage === undefined) return 0;
+  const bases = lastSnapshots({ snapshots: history });
+  const next = String(revision + 1).padStart(12, '0');
+  const after = `${lineageDirectory(lineage)}${lowestId(bases)}/${next}`;
+  const logs = await listChangeLogs(objects, lineage, { signal, after });
+  return lastRevisionIn(bases.flatMap(({ id }) => logs.get(id) ?? []));
 }
 
 /**

@@ -1,0 +1,86 @@
+import { outlivedLineages } from '../../../../machines/backup/lineage-ends.ts';
+import { lastLineages, replacementOf } from '../../../../machines/backup/lineages.ts';
+import { mayHaveUndone, needSameMachines } from '../../../../machines/backup/owners.ts';
+import {
+  type RollBack,
+  recentRollBack,
+  rollbackWarningMs,
+} from '../../../../machines/backup/rollbacks.ts';
+import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
+import {
+  type E2dEntry,
+  snapshotsByLineage,
+  takenAtMs,
+} from '../../../../machines/backup/snapshot-order.ts';
+import { laterBranchesOf } from '../../../../machines/backup/undone-restores.ts';
+import { shellQuote } from '../../../../machines/shell-quote.ts';
+
+/** Warns of writes that the backup store has and that the running cluster of `lineage` lacks. */
+export function rollbackWarnings(
+  entries: readonly SnapshotEntry[],
+  { lineage, nowMs }: { readonly lineage: string; readonly nowMs: number },
+): readonly (string | null)[] {
+  const byLineage = snapshotsByLineage(entries);
+  const own = byLineage.get(lineage) ?? [];
+  const rollBack = recentRollBack(entries, { lineage, nowMs });
+  // Each restore raises the revision, so the lineage with the highest one came last.
+  const later = laterBranchesOf(entries, lineage)
+    .flatMap((name) => byLineage.get(name)?.[0] ?? [])
+    .sort((a, b) => b.record.revision - a.record.revision);
+  const [last] = later;
+  if (last === undefined || !later.some((one) => mayHaveUndone(own, [one])))
+    return [successorWarning(replacementOf(entries, lineage), lineage), rollBackWarning(rollBack)];
+  const outlived = outlivedLineages(byLineage);
+  const open = later.find(({ record }) => lastLineages(entries).includes(record.lineage));
+  if (open !== undefined || !outlived.has(last.record.lineage))
+    return [forkWarning(open ?? last, own[0])];
+  const knowsLast = ({ record }: E2dEntry) =>
+    record.outlived?.some((end) => end.lineage === last.record.lineage);
+  const since = own.findLast(knowsLast);
+  const isRecent = since !== undefined && nowMs - takenAtMs(since) <= rollbackWarningMs;
+  return [
+    isRecent ? undoneRestoreWarning(last) : null,
+    rollBack && knowsLast(rollBack.abandoned) ? rollBackWarning(rollBack) : null,
+  ];
+}
+
+const restoreCommand = (id: string) => `"e2d restore ${shellQuote(`${id}@latest`)}"`;
+
+function undoneRestoreWarning({ id, record }: E2dEntry): string {
+  return (
+    `the cluster was rolled back to before the restore that created lineage ${record.lineage}; ` +
+    'the writes of that lineage are only in the backup store; to undo the rollback and discard ' +
+    `all writes since, run ${restoreCommand(id)}`
+  );
+}
+
+function forkWarning({ id, record }: E2dEntry, own: E2dEntry | undefined): string {
+  const toKeep = needSameMachines(own?.record, record)
+    ? 'run "e2d snapshot save"'
+    : 'check that no member of that lineage runs, and remove its snapshots with ' +
+      '"e2d snapshot delete --force"';
+  return (
+    `this cluster continues from before the restore that created lineage ${record.lineage}, so ` +
+    'the backup has two histories (S35); if all disks are lost, an operator may have to choose ' +
+    `one; to keep this history, ${toKeep}; to discard it for the other, run ${restoreCommand(id)}`
+  );
+}
+
+function successorWarning(successor: string | null, own: string): string | null {
+  if (successor === null) return null;
+  return (
+    `the backup store has snapshots of lineage ${successor}, with which an operator ` +
+    `replaced this cluster (lineage ${own}); both clusters may accept writes, so stop the one ` +
+    'that is not in use'
+  );
+}
+
+function rollBackWarning(rollBack: RollBack | null): string | null {
+  if (rollBack === null) return null;
+  const { id, record } = rollBack.abandoned;
+  return (
+    `the cluster was rolled back to an older state before ${rollBack.since.record.takenAt}; ` +
+    `the discarded writes are only in snapshot ${id} (revision ${record.revision}) and its ` +
+    `change log; to undo the rollback and discard all writes since, run ${restoreCommand(id)}`
+  );
+}

@@ -1,0 +1,86 @@
+import { outlivedLineages, recordedEnds } from '../../../../machines/backup/lineage-ends.ts';
+import { childrenOf } from '../../../../machines/backup/lineages.ts';
+import { needSameMachines } from '../../../../machines/backup/owners.ts';
+import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
+import { type E2dEntry, snapshotsByLineage } from '../../../../machines/backup/snapshot-order.ts';
+import type { LineageEnd, SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
+import {
+  branchesGivenUp,
+  laterBranchesOf,
+  predecessorOf,
+} from '../../../../machines/backup/undone-restores.ts';
+import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
+import type { Bounds, ObjectStore } from '../../../adapters/object-stores/object-store.ts';
+import { lastChangeAfter, withLaterChanges } from '../change-log/segments/list-change-logs.ts';
+
+interface RunningCluster extends Bounds, Pick<SnapshotRecord, 'lineage' | 'parent'> {
+  readonly gossipLabel?: string | null | undefined;
+  readonly endpoint: Pick<EtcdEndpoint, 'memberList' | 'linearizableRead'>;
+}
+
+/** S35: finds the ends of other lineages for a snapshot to record. Rejects without quorum. */
+export async function readLineageEnds(
+  objects: ObjectStore,
+  entries: readonly SnapshotEntry[],
+  cluster: RunningCluster,
+): Promise<Pick<SnapshotRecord, 'parentEnd' | 'outlived'>> {
+  const { lineage, parent, signal } = cluster;
+  const byLineage = snapshotsByLineage(entries);
+  const [own, before = []] = [byLineage.get(lineage), byLineage.get(predecessorOf(parent) ?? '')];
+  // After any other restore, the restored revision is the end.
+  const hasDiscarded = parent?.replaces !== undefined || parent?.leftBehind !== undefined;
+  const [parentEnd] = hasDiscarded ? await endOf(objects, before, { signal }) : [];
+  const added = await newlyOutlived(objects, entries, cluster);
+  const ended = outlivedLineages(byLineage);
+  const kept = recordedEnds(own ?? before).outlived.filter(
+    (end) => ended.has(end.lineage) && !added.some((one) => one.lineage === end.lineage),
+  );
+  const outlived = [...added, ...kept];
+  return { ...(parentEnd && { parentEnd }), ...(outlived.length > 0 && { outlived }) };
+}
+
+async function newlyOutlived(
+  objects: ObjectStore,
+  entries: readonly SnapshotEntry[],
+  { lineage, parent, endpoint, signal, ...cluster }: RunningCluster,
+): Promise<readonly LineageEnd[]> {
+  const byLineage = snapshotsByLineage(entries);
+  const previous = byLineage.get(lineage)?.[0]?.record;
+  const chosen = previous === undefined ? predecessorOf(parent) : null;
+  const names = laterBranchesOf(entries, lineage);
+  if (chosen !== null) {
+    // Listing the change logs of all earlier lineages would cost a request for each night off.
+    const recent = [chosen, predecessorOf(byLineage.get(chosen)?.[0]?.record.parent)];
+    const near = new Set<SnapshotEntry>(
+      [...recent, ...childrenOf(entries, chosen)].flatMap(
+        (name) => byLineage.get(name ?? '') ?? [],
+      ),
+    );
+    const checked = await withLaterChanges(objects, [...near], { signal });
+    names.push(
+      ...branchesGivenUp([...checked, ...entries.filter((one) => !near.has(one))], chosen),
+    );
+  }
+  if (names.length === 0) return [];
+  const { members } = await endpoint.memberList({ signal });
+  const { gossipLabel = previous?.gossipLabel } = cluster;
+  const ends: LineageEnd[] = [];
+  for (const snapshots of names.map((name) => byLineage.get(name) ?? [])) {
+    if (needSameMachines({ members, gossipLabel }, snapshots[0]?.record))
+      ends.push(...(await endOf(objects, snapshots, { signal })));
+  }
+  // Only quorum after the listings shows that this cluster ran later.
+  await endpoint.linearizableRead({ signal });
+  return ends;
+}
+
+async function endOf(
+  objects: ObjectStore,
+  snapshots: readonly E2dEntry[],
+  bounds: Bounds,
+): Promise<readonly LineageEnd[]> {
+  const record = snapshots[0]?.record;
+  if (record === undefined || record.external) return [];
+  const revision = Math.max(record.revision, await lastChangeAfter(objects, snapshots, 0, bounds));
+  return [{ lineage: record.lineage, snapshotId: record.id, revision }];
+}
