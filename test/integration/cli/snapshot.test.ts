@@ -159,7 +159,7 @@ describe('a stored snapshot', () => {
     const shown = await callE2d('snapshot', 'show', 'latest', ...storeFlags, ...data);
     expect(shown).toMatchObject({ exit: 0, err: listed.err });
     expect(shown.out).toMatch(new RegExp(`^id +${id}$`, 'm'));
-    expect(shown.out).toMatch(/^hash of keys +\d+ at revision/m);
+    expect(shown.out).toMatch(/^digest +recorded/m);
     expect(shown.out).toMatch(
       /^auto-restore +Yes, this is the first choice\. It belongs to .*lineage oak/m,
     );
@@ -241,7 +241,9 @@ describe('a stored snapshot', () => {
     const flags = ['--restore', '--work-dir', workDir, ...storeFlags];
     const { exit, out } = await callE2d('snapshot', 'verify', ...flags);
     expect(exit).toBe(0);
-    expect(out).toMatch(new RegExp(`^ok +${id} \\(\\d+\\.\\d s\\) .* the hash .* matches\\.\n$`));
+    expect(out).toMatch(
+      new RegExp(`^ok +${id} \\(\\d+\\.\\d s\\) .* verified up to revision \\d+\\.\n$`),
+    );
     expect(await readdir(workDir)).toEqual([]);
     expect(await readdir(join(storeDir, id))).toContainEqual(expect.stringMatching(/^e2d\.proof-/));
     const { entries } = await callE2dJson('snapshot', 'list', ...storeFlags);

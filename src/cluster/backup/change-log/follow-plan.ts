@@ -118,7 +118,7 @@ async function refuseDoubtfulEnd(plan: RestorePlan, backup: BackupReader, query:
   if (!found?.isDoubtful) return;
   const verified = found.newest?.revision ?? entry.record.revision;
   const message = `Cannot restore the latest revision (${revision}): the changes after revision ${verified} are unverified, and may belong to another history.`;
-  const nearest = [verified, revision].map((one) => ({ entry, revision: one }));
+  const nearest = [verified, revision].map((one) => ({ ...plan, entry, revision: one }));
   throw refusalToError({ kind: 'refusal', reason: 'unverified', message, nearest }, query);
 }
 

@@ -36,5 +36,7 @@ export class DigestError extends E2dError {
 }
 
 function lastGoodPointOf({ plan, lastGoodRevision }: Finding): string | null {
-  return lastGoodRevision === null ? null : restorePointName(plan.entry.id, lastGoodRevision);
+  return lastGoodRevision === null
+    ? null
+    : restorePointName(plan.entry.id, lastGoodRevision, plan.branch);
 }

@@ -117,7 +117,7 @@ describe('a cluster that enables authentication', () => {
       expect.objectContaining({
         id,
         sound: true,
-        sentence: expect.stringMatching(/\d+ keys; the hash at revision \d+ matches/),
+        sentence: expect.stringMatching(/\d+ keys; verified up to revision \d+/),
       }),
     ]);
   });
