@@ -111,8 +111,8 @@ export class StoreManager implements SnapshotManager {
   }
 
   async close(): Promise<void> {
-    this.#reader.close();
     await Promise.all([this.#watch.stop(), this.#continuousBackup.close()]);
+    this.#reader.forget();
     const opened = await this.#opening?.catch(() => null);
     opened?.close();
   }

@@ -181,10 +181,13 @@ export class ChangeFollower {
 
   /** S35: runs alongside the watch, so that writes reach the backup during the read. */
   async #verify(upTo: number, signal: AbortSignal): Promise<void> {
-    const { verifier, onProgress } = this.#deps;
+    const { endpoint, verifier, onProgress } = this.#deps;
     const result = await verifier.compare(signal);
     await this.#serialize(async () => {
       signal.throwIfAborted();
+      // The same compaction may have cost changes, and that must be recorded as a gap.
+      if (result.verdict === 'unknown' && this.#losesDeletions)
+        await requireUncompacted(endpoint, this.end.point.revision + 1, signal);
       verifier.conclude(result, signal);
     });
     // Such a log is only completed, at a stop or up to the next snapshot.

@@ -40,7 +40,7 @@ interface KeptDigests {
  */
 export class DigestReader {
   readonly #deps: DigestReaderDeps;
-  readonly #closing = new AbortController();
+  #connection = new AbortController();
   #kept: KeptDigests | null = null;
   #reading: Promise<unknown> | null = null;
   #recentReads = 0;
@@ -69,7 +69,7 @@ export class DigestReader {
     }
     // A planned stop replaces the watch, and its new one should not have to start the read again.
     const isShared = this.runOf(endpoint) !== null;
-    const reading = this.#stream(endpoint, from, isShared ? this.#closing.signal : signal);
+    const reading = this.#stream(endpoint, from, isShared ? this.#connection.signal : signal);
     const onEnded = () => {
       this.#reading = null;
     };
@@ -82,13 +82,10 @@ export class DigestReader {
     if (run !== null) this.#kept = { runId: run.id, keys, compactedTo };
   }
 
-  /** Call this when a connection breaks, because etcd may have restarted unnoticed. */
+  /** Also cancels the read. After a connection has broken, etcd may have restarted unnoticed. */
   forget(): void {
-    this.#kept = null;
-  }
-
-  close(): void {
-    this.#closing.abort();
+    this.#connection.abort();
+    [this.#kept, this.#connection] = [null, new AbortController()];
   }
 
   #keptFor(endpoint: LogSource, { from, upTo }: Wanted): KeyDigests | null {
@@ -101,12 +98,13 @@ export class DigestReader {
     const { clock, scan: scanDatabase = databaseScanIn() } = this.#deps;
     const [run, startedMs, link] = [this.runOf(endpoint), clock.nowMs(), linkedTo(stop)];
     // The old table would otherwise stay in memory alongside the new one.
-    if (run !== null) this.forget();
+    if (run !== null) this.#kept = null;
     const signal = deadline(readTimeoutMs, link.signal, clock);
     const scan = scanDatabase({ from, signal });
     try {
       for await (const chunk of (await endpoint.snapshot({ signal })).chunks) await scan.add(chunk);
       const keys = await scan.finish();
+      signal.throwIfAborted();
       this.keep(run, keys, keys.first > from ? keys.first : 0);
       return keys;
     } finally {

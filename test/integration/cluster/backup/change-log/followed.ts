@@ -144,11 +144,12 @@ export class FollowingNode {
     const catalogue = { store: { objects }, list: async () => ({ entries }) } as unknown;
     const open = async () => ({ catalogue: catalogue as Catalogue, keys: [key] });
     const onProblem = (message: string) => this.problems.push(message);
+    const run = { id: crypto.randomUUID(), witnessed: new Set<string>() };
     this.keeper = new ContinuousBackup({
       clock: systemClock,
       files: segmentFilesIn(stateDir),
       config: { backupDelayMs: delayMs, isCompacting: false },
-      reader: new DigestReader({ clock: systemClock }),
+      reader: new DigestReader({ clock: systemClock, runOf: () => run }),
       open,
       onProblem,
     });
