@@ -106,7 +106,7 @@ export function printTable(rows: readonly Row[]): void {
   }
 }
 
-function formatSummary(samples: readonly number[]): string {
+export function formatSummary(samples: readonly number[]): string {
   const formatValue = (sample: number) =>
     sample < 100 ? sample.toPrecision(3) : sample.toFixed(0);
   const range = `${formatValue(Math.min(...samples))} to ${formatValue(Math.max(...samples))}`;

@@ -1,0 +1,161 @@
+import { randomBytes } from 'node:crypto';
+import { cp, mkdir, rename, rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import type { Etcd3 } from 'etcd3';
+import { TestCluster } from '../test/support/cluster.ts';
+import { LoopbackBlock } from '../test/support/loopback.ts';
+import { type TestNode, testedE2d } from '../test/support/test-node.ts';
+import { waitUntil } from '../test/support/wait-until.ts';
+import { runOrThrow } from './command.ts';
+import { printTable, secondsOf } from './compare.ts';
+import {
+  clientOf,
+  flushDisk,
+  keyAt,
+  largeQuota,
+  longestWriteMs,
+  runTool,
+} from './digest-database.ts';
+import { NamedSamples } from './named-samples.ts';
+import { cpuSeconds, peakResidentMb } from './process-use.ts';
+
+interface Options {
+  readonly file: string;
+  readonly runs: number;
+  /** The command of another build. */
+  readonly other: readonly string[] | null;
+  readonly takesSecondSnapshot: boolean;
+}
+
+const [writes, writers] = [10_000, 50];
+const withinMs = 600_000;
+const [thisBuild, otherBuild] = ['This build', 'Other build'];
+const longest = 'Longest write, ms';
+const reference = 'Longest write during `etcdctl snapshot save`, ms';
+const memory = 'Peak memory of e2d, MB';
+
+/** Takes a node through its first snapshot, a compaction, a restart of e2d and a restore. */
+export async function measureNode(options: Options): Promise<void> {
+  const flags = [
+    `--etcd-extra-args=${largeQuota}`,
+    '--backup-delay=1s',
+    '--snapshot-verify-interval=off',
+  ];
+  // Tests give etcd one thread, which would lengthen its writes.
+  const places = [{ host: new LoopbackBlock().next(), commandPrefix: ['env', '-u', 'GOMAXPROCS'] }];
+  const cluster = new TestCluster({ size: 1, defaultTimeouts: true, flags, places });
+  const node = cluster.node(0);
+  const [machine, template] = [dirname(node.dataDir), join(cluster.directory, 'template')];
+  const restore = (...args: string[]) =>
+    runOrThrow(node, 'snapshot', 'restore', ...args, '--yes', '--name=n1', '--host', node.host);
+  const store = `--snapshot-backup-url=file://${machine}/store/`;
+  const builds = Object.entries({ [thisBuild]: testedE2d, [otherBuild]: options.other });
+  const samples = new NamedSamples();
+  try {
+    node.program = options.other ?? testedE2d;
+    await restore(options.file);
+    await rename(node.dataDir, template);
+    for (let run = 0; run < options.runs; run += 1) {
+      for (const [name, program] of run % 2 === 0 ? builds : builds.toReversed()) {
+        if (program === null) continue;
+        node.program = program;
+        await rm(machine, { recursive: true });
+        await mkdir(join(machine, 'store'), { recursive: true });
+        await cp(template, node.dataDir, { recursive: true });
+        await flushDisk(machine);
+        const figures = await backUp(node, store, options);
+        await node.killBoth();
+        await node.loseDisk();
+        samples.add(name, {
+          ...figures,
+          'Restore, s': await secondsOf(() => restore('latest', store)),
+        });
+      }
+    }
+  } finally {
+    await cluster.destroy();
+  }
+  samples.print('One node');
+  printGoals(samples);
+}
+
+async function backUp(node: TestNode, store: string, { takesSecondSnapshot }: Options) {
+  node.start(store);
+  const url = `http://${node.endpoint}`;
+  const isHealthy = async () => (await fetch(`${url}/health`)).ok;
+  await waitUntil(isHealthy, { what: 'etcd is healthy', withinMs, everyMs: 20 });
+  const client = clientOf(url);
+  try {
+    const snapshotMs = await longestWriteMs(client, () => backedUp(node, client));
+    const cpuBefore = cpuSeconds(node.e2dPid!);
+    await overwrite(client);
+    const revision = await backedUp(node, client);
+    const cpuMicros = (1e6 * (cpuSeconds(node.e2dPid!) - cpuBefore)) / writes;
+    const compact = () => client.kv.compact({ revision, physical: true });
+    const compactionMs = await longestWriteMs(client, compact);
+    if (takesSecondSnapshot) await runOrThrow(node, 'snapshot', 'save');
+    const peakMb = peakResidentMb(node.e2dPid!);
+    const restartMs = await longestWriteMs(client, async () => {
+      await node.killE2d();
+      node.start(store);
+      await backedUp(node, client);
+    });
+    const copy = join(node.dataDir, 'copy.db');
+    const save = () => runTool('etcdctl', '--endpoints', url, 'snapshot', 'save', copy);
+    return {
+      'Longest write during the first snapshot, ms': snapshotMs,
+      'Longest write during the compaction, ms': compactionMs,
+      'Longest write during the restart, ms': restartMs,
+      [longest]: Math.max(snapshotMs, compactionMs, restartMs),
+      ...(node.program === testedE2d && { [reference]: await longestWriteMs(client, save) }),
+      [memory]: Math.max(peakMb, peakResidentMb(node.e2dPid!)),
+      'CPU of e2d for each write, µs': cpuMicros,
+    };
+  } finally {
+    client.close();
+  }
+}
+
+/** Each write is its own revision, as with Kubernetes. */
+async function overwrite(client: Etcd3): Promise<void> {
+  const write = async (_: unknown, writer: number) => {
+    for (let at = writer; at < writes; at += writers)
+      await client.put(keyAt(at)).value(randomBytes(900));
+  };
+  await Promise.all(Array.from({ length: writers }, write));
+}
+
+/** Waits until a new revision is stored and, unless the build has no digests, verified. */
+async function backedUp(node: TestNode, client: Etcd3): Promise<number> {
+  const revision = Number((await client.put('/probe').value('v')).header.revision);
+  const isDone = async () => {
+    const health = (await node.report()).snapshots?.health;
+    const stored = health?.restorableRevision ?? 0;
+    const verified = health?.verifiedRevision ?? (node.program === testedE2d ? 0 : stored);
+    return Math.min(stored, verified) >= revision;
+  };
+  const what = `revision ${revision} is backed up`;
+  await waitUntil(isDone, { what, withinMs, everyMs: 250, explain: () => node.explain() });
+  return revision;
+}
+
+function printGoals(samples: NamedSamples): void {
+  const otherMb = samples.of(otherBuild, memory);
+  const stall = {
+    measure: 'Longest write (reference: `etcdctl snapshot save`)',
+    unit: 'ms',
+    e2d: samples.of(thisBuild, longest),
+    reference: samples.of(thisBuild, reference),
+    goal: 'at most 1.5 times, plus 250 ms',
+    met: (e2d: number, etcdctl: number) => e2d <= 1.5 * etcdctl + 250,
+  };
+  const peak = {
+    measure: 'Peak memory (reference: the other build)',
+    unit: 'MB',
+    e2d: samples.of(thisBuild, memory),
+    reference: otherMb,
+    goal: 'at most 80 MB more than 0.4.0',
+    met: (e2d: number, other: number) => e2d <= other + 80,
+  };
+  printTable(otherMb.length === 0 ? [stall] : [stall, peak]);
+}
