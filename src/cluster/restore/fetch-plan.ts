@@ -58,6 +58,9 @@ export interface FetchedPlan {
   readonly warnings: readonly string[];
 }
 
+/** The steps that need a real database. */
+const databaseSteps = { fetchSnapshot, readDatabaseEnd, replayChanges, digestsOfFile };
+
 /**
  * Writes the database that a plan describes to a file, and verifies it (S35). Only that file and
  * the work directory change. After a failure, the file must not be used.
@@ -65,12 +68,13 @@ export interface FetchedPlan {
 export async function fetchPlan(
   plan: RestorePlan,
   request: FetchPlanRequest,
+  steps = databaseSteps,
 ): Promise<FetchedPlan> {
   const { entry, revision, ranges, isPinned } = plan;
   const binaries = ranges.length === 0 ? null : await request.binaries();
   if (binaries !== null) refuseNewerSnapshot(entry, binaries);
   await rm(request.to, { force: true });
-  const unpacked = await fetchSnapshot(entry, request.snapshots, request);
+  const unpacked = await steps.fetchSnapshot(entry, request.snapshots, request);
   const { contentSha256, hasTrailer } = unpacked;
   await request.onSnapshot?.();
   const snapshotOnly = { seen: null, sha256: contentSha256, hasTrailer, warnings: [] };
@@ -78,13 +82,13 @@ export async function fetchPlan(
   const hasDigests = entry.kind === 'e2d' && entry.record.digests !== undefined;
   if (!hasDigests && binaries === null && !isPinned)
     return { ...snapshotOnly, verifiedRevision: null };
-  const { revision: fileRevision } = await readDatabaseEnd(request.to).catch(throwAsDamage);
+  const { revision: fileRevision } = await steps.readDatabaseEnd(request.to).catch(throwAsDamage);
   if (isPinned && fileRevision > (revision ?? Infinity))
     throw new SnapshotTooNewError(fileRevision);
   const check = request.skipsVerification ? null : await checkFor(plan, request, fileRevision);
   const verifiedRevision = check?.revision ?? null;
   const scan = (from: number) =>
-    digestsOfFile(request.to, { from, signal: request.signal }).catch(throwAsDamage);
+    steps.digestsOfFile(request.to, { from, signal: request.signal }).catch(throwAsDamage);
   const afterReplay = verifiedRevision === fileRevision ? null : check;
   if (afterReplay === null) await check?.compare(scan);
   if (binaries === null || revision === null || fileRevision >= revision)
@@ -94,7 +98,7 @@ export async function fetchPlan(
   onRevision(fileRevision);
   const keepFrom = afterReplay?.revision ?? Infinity;
   const replayRequest = { ...request, hasTrailer, onRevision, keepFrom };
-  const { digest, ...replayed } = await replay(ranges, replayRequest, binaries);
+  const { digest, ...replayed } = await replay(ranges, replayRequest, binaries, steps);
   await afterReplay?.compare(scan);
   const sha256 = createHash('sha256')
     .update(`${contentSha256} ${revision} ${digest}`)
@@ -143,6 +147,7 @@ async function replay(
     readonly onRevision: (revision: number) => void;
   },
   binaries: EtcdBinaries,
+  steps: typeof databaseSteps,
 ) {
   const { to: file, backup, workDir, signal, keepFrom } = request;
   const digests = new Map<ChangeRange, string>();
@@ -155,7 +160,7 @@ async function replay(
       yield run;
     }
   }
-  const reachedRevision = await replayChanges({
+  const reachedRevision = await steps.replayChanges({
     file,
     changes: changes(),
     workDir,

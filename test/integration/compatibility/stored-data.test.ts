@@ -133,11 +133,11 @@ describe.each(releases)('the backup store of %s', (release) => {
     expect(verified.sort()).toEqual(listed.entries.map(({ id }) => id).sort());
   });
 
-  test('passes a restore test against the hash that the release recorded', async () => {
+  test('passes a restore test, labelled unverified', async () => {
     const machine = machineForTest(release);
     const { id } = snapshots[1];
     const { verdicts } = await machine.json('snapshot', 'verify', id, '--restore');
-    expect(verdicts).toMatchObject([{ id, sound: true }]);
+    expect(verdicts).toMatchObject([{ id, sound: true, verifiedRevision: null }]);
   });
 
   const restores = [

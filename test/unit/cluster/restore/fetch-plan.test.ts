@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { beforeEach, expect, test, vi } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import type { Proof } from '../../../../machines/backup/digests.ts';
 import type { RestoreRequest } from '../../../../machines/backup/planner/types.ts';
 import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
@@ -13,7 +13,7 @@ import { BackupFixture, second } from '../../../support/built-backup.ts';
 import { temporaryDirectory } from '../backup/formats/samples.ts';
 
 // A model of the file. Its digest is its revision, and a replay compacts all that it may.
-const file = vi.hoisted(() => ({
+const file = {
   id: '',
   wrongId: '',
   revision: 0,
@@ -21,32 +21,26 @@ const file = vi.hoisted(() => ({
   scans: 0,
   compacts: false,
   unpacked: {},
-}));
-const digestOf = vi.hoisted(() => (revision: number) => String(revision).padStart(16, '0'));
-vi.mock('../../../../src/cluster/backup/snapshots/fetch-snapshot.ts', () => ({
+};
+const digestOf = (revision: number) => String(revision).padStart(16, '0');
+const steps = {
   fetchSnapshot: async ({ id, record: { revision } }: E2dEntry) => {
     Object.assign(file, { id, revision, first: revision });
     return { contentSha256: '', hasTrailer: true, ...file.unpacked };
   },
-}));
-vi.mock('../../../../src/adapters/etcd/data-dir/database-end.ts', () => ({
   readDatabaseEnd: async () => ({ revision: file.revision }),
-}));
-vi.mock('../../../../src/cluster/restore/offline/replay-changes.ts', () => ({
   replayChanges: async ({ changes, forgetBefore }: ReplayRequest) => {
     for await (const run of changes) file.revision = run.at(-1)?.revision ?? file.revision;
     if (file.compacts) file.first = Math.min(file.revision, forgetBefore?.() ?? 0);
     return file.revision;
   },
-}));
-vi.mock('../../../../src/cluster/backup/digests/scan-database.ts', () => ({
   digestsOfFile: async (_: string, { from }: { from: number }) => {
     file.scans += 1;
     const first = Math.max(from, file.first);
     if (file.id === file.wrongId) return { first, at: () => digestOf(0) };
     return { first, at: (at: number) => (at < first || at > file.revision ? null : digestOf(at)) };
   },
-}));
+} as unknown as Parameters<typeof fetchPlan>[2];
 
 let store: BackupFixture;
 beforeEach(() => {
@@ -86,11 +80,15 @@ async function restore(request: RestoreRequest = { kind: 'latest' }) {
   const [backup, workDir] = [await store.reader(), await temporaryDirectory()];
   const seeker = { lineages: [], etcdVersion: '3.6.14', mayFallBack: true };
   const fetched = await runWithPlan(backup, { request, seeker }, (plan) =>
-    fetchPlan(plan, {
-      ...{ backup, workDir, to: join(workDir, 'content'), signal: new AbortController().signal },
-      snapshots: store.view as unknown as OpenSnapshots,
-      binaries: async () => ({ version: seeker.etcdVersion }) as EtcdBinaries,
-    }),
+    fetchPlan(
+      plan,
+      {
+        ...{ backup, workDir, to: join(workDir, 'content'), signal: new AbortController().signal },
+        snapshots: store.view as unknown as OpenSnapshots,
+        binaries: async () => ({ version: seeker.etcdVersion }) as EtcdBinaries,
+      },
+      steps,
+    ),
   );
   return fetched.verifiedRevision;
 }

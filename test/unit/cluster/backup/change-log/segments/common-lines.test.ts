@@ -45,3 +45,8 @@ test.each(lines)('after any small damage, %s is still parsed as the schemas pars
   expect(damaged.map((one) => parseLine(one))).toEqual(expected);
   expect(damaged.map(amongOthers)).toEqual(expected);
 });
+
+test('the hash line of earlier releases is still accepted', () => {
+  const line = '{"hashOf":20,"compactRevision":-1,"hash":7,"etcdVersion":"3.5.16"}';
+  expect(parseLine(line)).toEqual({ kind: 'hash' });
+});
