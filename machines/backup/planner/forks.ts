@@ -105,7 +105,7 @@ export function pointOf(path: ReplayPath): RestorePoint {
 function describe(path: ReplayPath): string {
   const { entry, revision, branch } = pointOf(path);
   const name = branch ? restorePointName(entry.id, revision, branch) : entry.id;
-  const members = entry.record.members.map((member) => member.name).join(', ');
+  const members = entry.record.members.map((member) => member.name).join(', ') || 'the cluster';
   const doubt = isDoubtful(path) ? ' (unverified)' : '';
   return `${name} is revision ${revision}${doubt}, backed up at ${utcSeconds(timeOf(path))}, from the snapshot of ${members} at revision ${entry.record.revision}.`;
 }

@@ -32,6 +32,9 @@ export function planPoint(
 ): Outcome {
   const unread = point.kind === 'time' ? logsForTime(point.timeMs, history, contents) : null;
   if (unread !== null) return unread;
+  // The running hash that names a branch can be in any later log.
+  if (point.branch !== undefined && contents.listedFrom.get(history.lineage) !== '')
+    return { kind: 'unread', lineage: history.lineage, logsFrom: '' };
   const earlier = snapshotsBefore(point, history, contents);
   const [previous] = earlier;
   if (previous === undefined)
@@ -77,8 +80,13 @@ function planInBranches(
   whole: Branch,
   requester: Requester,
 ): Outcome {
-  const named = whole.history.snapshots.filter((entry) => isNamed(entry, point, whole.contents));
-  const compared = [...decidingSnapshots(earlier, whole.contents), ...named];
+  const { snapshots } = whole.history;
+  const named = snapshots.filter(
+    (entry) => entry.id === point.from || hasBranch(entry, point, whole.contents),
+  );
+  const start = named[0] === undefined ? Infinity : snapshots.indexOf(named[0]);
+  const between = snapshots.slice(start).filter((entry) => !earlier.includes(entry));
+  const compared = [...between, ...decidingSnapshots(earlier, whole.contents), ...named];
   const branches = branchesOf(whole, requester, compared);
   if ('kind' in branches) return branches;
   const answers: Answer[] = [];
@@ -114,9 +122,8 @@ function isSelected(answer: Answer, { from, branch }: Point): boolean {
   return chains.some(({ points }) => points.some(({ mark }) => mark.startsWith(branch)));
 }
 
-/** Tells whether a snapshot's log has the branch of a request, or else whether it was named. */
-function isNamed({ id }: E2dEntry, { from, branch }: Point, { logs }: StoreContents): boolean {
-  if (branch === undefined) return id === from;
+function hasBranch({ id }: E2dEntry, { branch }: Point, { logs }: StoreContents): boolean {
+  if (branch === undefined) return false;
   return logs.get(id)?.listed.some(({ after }) => after.startsWith(branch)) === true;
 }
 

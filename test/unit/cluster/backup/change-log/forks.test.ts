@@ -229,9 +229,9 @@ test('S35: a node that lists only the other branch refuses the name', async () =
   await store.write(base, 'abc|d|e');
   const hidden = store.segmentKey(base, 4);
   await store.write(base, 'abc|xy');
-  const { names } = await question();
+  const { restorePoints } = await store.restore('latest').catch((error) => error);
   await store.lose(hidden);
-  expect((await question(names[1])).message).toContain('lists no branch');
+  expect((await question(restorePoints[1])).message).toContain('lists no branch');
 });
 
 test('S35: a later raft term with an earlier revision is a fork', async () => {
@@ -253,6 +253,15 @@ test('S35: the ordinal after an unreadable snapshot also settles a fork', async 
   await refresh();
   await refresh();
   expect(onFork).not.toHaveBeenCalled();
+});
+
+test('S35: the name of a branch also selects its revisions in earlier logs', async () => {
+  const { store, base, stateAt, question } = await trunk();
+  await store.write(base, 'abc|defg');
+  await store.write(base, 'abc|xy');
+  await store.write(store.snapshotOf('abcxy'), 'abcxy|z');
+  const names = (await question()).names.map((name) => name.replace(/.*@\d+/, `${base.id}@4`));
+  expect(await Promise.all(names.map(stateAt))).toEqual(['abcx', 'abcd']);
 });
 
 test('S35: an unverified branch is not hidden by a longer one', async () => {
