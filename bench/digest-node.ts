@@ -102,12 +102,14 @@ async function backUp(node: TestNode, store: string, { takesSecondSnapshot }: Op
     });
     const copy = join(node.dataDir, 'copy.db');
     const save = () => runTool('etcdctl', '--endpoints', url, 'snapshot', 'save', copy);
+    const saveMs = node.program === testedE2d ? await longestWriteMs(client, save) : null;
+    await backedUp(node, client);
     return {
       'Longest write during the first snapshot, ms': snapshotMs,
       'Longest write during the compaction, ms': compactionMs,
       'Longest write during the restart, ms': restartMs,
       [longest]: Math.max(snapshotMs, compactionMs, restartMs),
-      ...(node.program === testedE2d && { [reference]: await longestWriteMs(client, save) }),
+      ...(saveMs !== null && { [reference]: saveMs }),
       [memory]: Math.max(peakMb, peakResidentMb(node.e2dPid!)),
       'CPU of e2d for each write, µs': cpuMicros,
     };
