@@ -9,6 +9,7 @@ import { BackupProcess } from '../../support/backup-process.ts';
 import { EtcdGateway } from '../../support/etcd-gateway.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import { childEnvironment, testedE2d } from '../../support/test-node.ts';
+import { waitUntil } from '../../support/wait-until.ts';
 import { readFixture, releasesSince030, unpack } from '../../unit/compatibility/releases.ts';
 import { deadlineMs, runProgram } from './clients.ts';
 
@@ -86,22 +87,33 @@ describe.each(releasesSince030)('e2d backup of %s', (release) => {
     );
     const exited = once(etcd, 'exit');
     const gateway = new EtcdGateway(`${host}:2379`);
+    onTestFinished(async () => {
+      gateway.close();
+      etcd.kill('SIGKILL');
+      await exited;
+    });
+    const write = (value: string) => gateway.put('/app/upgraded', value, deadlineMs);
+    // The earlier release has not stored this revision, and the new snapshot is past it.
+    const between = await waitUntil(() => write('soon'), {
+      what: 'etcd accepts a write',
+      withinMs: deadlineMs,
+    });
+    const revision = await write('yes');
     const backup = new BackupProcess([
       ...['--etcd-endpoints', clientUrl, ...storeFlags],
       // Otherwise the age of the fixture would decide what is pruned and restore-tested.
       ...['--snapshot-verify-interval', 'off', '--snapshot-keep-all', '100y'],
       ...['--snapshot-keep-hourly', '100y', '--snapshot-keep-daily', '100y'],
     ]);
-    onTestFinished(async () => {
-      gateway.close();
-      etcd.kill('SIGKILL');
-      await Promise.all([exited, backup.destroy()]);
-    });
+    onTestFinished(() => backup.destroy());
 
-    const revision = await backup.until('etcd accepts a write', () =>
-      gateway.put('/app/upgraded', 'yes', deadlineMs),
-    );
     expect(await backup.hasStored(revision), backup.log).toBe(recorded.lineage);
+    await backup.until('the gap before the new snapshot is filled', async () => {
+      const keys = [...recorded.keys, { key: '/app/upgraded', value: 'soon' }];
+      await expectRestored(['--to-revision', String(between)], keys);
+      return true;
+    });
+    rmSync(join(directory, 'restored.db'));
     expect(await backup.end()).toBe(0);
     await expectRestored(
       ['--to-revision', String(revision)],
