@@ -9,7 +9,7 @@ import {
   snapshotsByLineage,
   takenAtMs,
 } from './snapshot-order.ts';
-import type { ExternalOrigin } from './snapshot-record.ts';
+import type { ExternalOrigin, OriginInSeries } from './snapshot-record.ts';
 
 /**
  * A lineage that `e2d backup` wrote. It has no parent, because e2d does not know what happened
@@ -56,8 +56,8 @@ export function externalLineages(entries: readonly SnapshotEntry[]): readonly Ex
 export function originOf(
   entries: readonly SnapshotEntry[],
   lineage: string,
-  { series: wanted, ...source }: Pick<ExternalOrigin, 'clusterId' | 'endpoints' | 'series'>,
-): ExternalOrigin {
+  { series: wanted, ...source }: Pick<OriginInSeries, 'clusterId' | 'endpoints' | 'series'>,
+): OriginInSeries {
   const lineages = externalLineages(entries);
   const own = lineages.find(({ name }) => name === lineage);
   const ofCluster = lineages.find(({ clusterId }) => clusterId === source.clusterId);

@@ -11,7 +11,7 @@ import {
 } from './external-lineages.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
 import { type E2dEntry, snapshotsByLineage, takenAtMs } from './snapshot-order.ts';
-import type { ExternalOrigin, Series } from './snapshot-record.ts';
+import type { ExternalOrigin, OriginInSeries, Series } from './snapshot-record.ts';
 
 /** A lineage that has joined no series starts its own. */
 export function seriesOf(entry: E2dEntry): Series {
@@ -73,6 +73,6 @@ export function lineageBefore(
 }
 
 /** S6: another history starts its own series, so that it cannot expire the earlier backups. */
-export function withoutSeries({ series: _, ...origin }: ExternalOrigin): ExternalOrigin {
+export function withoutSeries({ series: _, ...origin }: OriginInSeries): ExternalOrigin {
   return origin;
 }

@@ -25,6 +25,8 @@ export interface ExternalOrigin {
   readonly clusterSinceMs?: number;
 }
 
+export type OriginInSeries = ExternalOrigin & { readonly series?: Series };
+
 /** Lineages of `e2d backup` that follow each other with no sign of a restore. */
 export interface Series {
   /** The name of its first lineage, which may be pruned. */
@@ -61,7 +63,7 @@ export interface SnapshotRecord {
   /** The nodes' `--gossip-label`, or null for none. Absent if it is unknown (S33). */
   readonly gossipLabel?: string | null;
   /** Present if `e2d backup` took it. The first lineage of a series records none. */
-  readonly external?: ExternalOrigin & { readonly series?: Series };
+  readonly external?: OriginInSeries;
   /** The etcd revision that the snapshot is certain to contain. */
   readonly revision: number;
   /**
