@@ -113,7 +113,7 @@ test('a snapshot whose scan failed restores unverified', async () => {
 test.each([pending, undefined])('S35: an end without digests is compared earlier', async (end) => {
   file.compacts = true;
   await log(snapshotAt(10), proofOf(11, 15), end, end);
-  expect(await restore()).toBe(15);
+  expect(await restore().catch(String)).toBe(15);
   expect(file.revision).toBe(25);
 });
 
