@@ -7,6 +7,7 @@ import { runsWithQuorum } from '../../../machines/quorum.ts';
 import {
   type Advice,
   abandonBackup,
+  adviceOf,
   advise,
   runCommand,
   takeAction,
@@ -148,7 +149,10 @@ const choicesByCode: Readonly<Record<string, readonly [first: string, other: str
 };
 
 /** S28: retrying does not help if the backup is damaged or incomplete. */
-function backupRemedies({ fault, order }: NodeSnapshot['context']): Pick<WaitReport, 'remedies'> {
+function backupRemedies({
+  fault,
+  order,
+}: NodeSnapshot['context']): Partial<Pick<WaitReport, 'remedies' | 'command'>> {
   if (fault?.code === 'E2D_RESTORE_SOURCE') return adviceOnSource(fault.restorePoints?.[0]);
   if (fault === null || !isBackupDamage(fault.code) || order?.kind === 'goBack') return {};
   const args = order?.kind === 'rebuild' ? ['recover', '--source'] : ['restore'];
@@ -159,7 +163,8 @@ function backupRemedies({ fault, order }: NodeSnapshot['context']): Pick<WaitRep
     const remedies = restorePoints.map((name) =>
       runCommand([...args, name], { when: choices[name === point ? 0 : 1] }),
     );
-    return { remedies };
+    // No retry answers this question. A wait with a command alerts an operator.
+    return adviceOf(remedies);
   }
   const when = 'If they are permanently lost';
   return {
