@@ -35,9 +35,11 @@ export async function launchOwnEtcd(
   if (premise === 'no-data') await resources.host.dispute?.write(null);
   // S2: etcd's own comparison would take a damaged leader and its copy for a majority.
   const isDisputed = ((await resources.host.dispute?.read()) ?? null) !== null;
+  // S36: hashing would pause the writes of a single node, which has no peer to compare with.
+  const isRestoredWithPeers = spec.isRestored === true && resources.requiredSize !== 1;
   resources.hasYetToCompare =
     premise === 'data' &&
-    (spec.isRestored === true || isDisputed || !(await arePeersServing(resources, hostCheck)));
+    (isRestoredWithPeers || isDisputed || !(await arePeersServing(resources, hostCheck)));
   const launch = resources.hasYetToCompare ? { ...spec, isRestored: true as const } : spec;
   resources.host.runs?.begin();
   const etcd = await resources.host.launchEtcd(launch, name, signal);
