@@ -62,4 +62,17 @@ export const etcdRunGuards: readonly Guard[] = [
     without: 'unknownWriterUpTo > 0',
     caughtBy: inHealth('a follower claims only what names prove'),
   },
+  {
+    id: 'S35-status-recorded',
+    rule: 'S35',
+    guard: 'a comparison counts only once its record is stored',
+    prevents: 'Status calls changes verified that a restore then refuses as unverified.',
+    file: 'src/cluster/backup/change-log/record-queue.ts',
+    find: 'return waiting !== undefined;',
+    without: 'return false;',
+    caughtBy: {
+      file: 'test/unit/cluster/backup/digests/writer.test.ts',
+      test: 'changes are reported as verified only once the backup store says so',
+    },
+  },
 ];

@@ -231,7 +231,13 @@ export class ChangeLog {
 
   #update(patch: Partial<LogState>): void {
     const { isStuck: _, verifiedRevision: __, ...previous } = this.state ?? { revision: 0 };
-    const verifiedRevision = this.#session?.verifier.verifiedRevision ?? null;
+    // S35: a restore knows of a comparison only once its record is in the backup store.
+    const isUnrecorded = this.#deps.records.awaitVerified(this.snapshotId, () =>
+      this.#update(patch),
+    );
+    const verifiedRevision = isUnrecorded
+      ? null
+      : (this.#session?.verifier.verifiedRevision ?? null);
     this.state = { ...previous, ...patch, ...(verifiedRevision !== null && { verifiedRevision }) };
     this.onChange();
   }

@@ -16,6 +16,7 @@ interface QueuedRecord {
   readonly start: ChangeLogBase;
   readonly record: CoverageRecord;
   readonly body: string;
+  onStored?: () => void;
 }
 
 const proofKinds: readonly CoverageRecord['kind'][] = ['unverified', 'verified', 'diverged'];
@@ -41,6 +42,15 @@ export class RecordQueue {
       ...this.#queued.filter((one) => one.record.kind !== 'idle'),
       { start, record, body },
     ];
+  }
+
+  /** Tells whether a `verified` record of this log waits, and calls back once it is stored. */
+  awaitVerified(snapshotId: string, onStored: () => void): boolean {
+    const waiting = this.#queued.findLast(
+      ({ start, record }) => record.kind === 'verified' && start.snapshotId === snapshotId,
+    );
+    if (waiting !== undefined) waiting.onStored = onStored;
+    return waiting !== undefined;
   }
 
   discard(snapshotId: string): void {
@@ -93,6 +103,7 @@ export class RecordQueue {
       });
       this.#queued = this.#queued.filter((one) => one !== next);
       onStored(body.length);
+      next.onStored?.();
     }
   }
 }

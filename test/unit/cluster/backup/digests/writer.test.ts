@@ -145,6 +145,20 @@ test.each([
     expect(await digestAt(revision)).toBe(digestsOf(writer.etcd.writes).at(revision));
 });
 
+test('S35: changes are reported as verified only once the backup store says so', async () => {
+  const { objects, next, records } = await backedUp();
+  const writer = await next(stored);
+  await writer.store('a=1');
+  const create = vi.spyOn(objects, 'create').mockRejectedValue(new Error('busy'));
+  const recordsThen = writer.verdict().then(records);
+  writer.release();
+  const attempts = () => create.mock.calls.filter(([name]) => name.includes('-verified-'));
+  await vi.waitUntil(() => attempts().length > 1, patience);
+  create.mockRestore();
+  await writer.store('a=2');
+  expect(await recordsThen).toContain('5-verified');
+});
+
 test('S35: an unverified segment is not stored without its mark', async () => {
   const { objects, next } = await backedUp();
   const create = objects.create.bind(objects);
