@@ -165,12 +165,13 @@ const clusterFaults = {
 
 /** Kills e2d every few seconds. After a reboot, the resume point of a crash no longer counts. */
 function crashLoop({ reboots }: { readonly reboots: boolean }): Inject {
-  return ({ machine, time }, { strength }) => {
+  return ({ machine, time, scanMs }, { strength }) => {
     let timer: unknown;
     const crash = () => {
       machine.running?.kill();
       if (reboots) machine.resumePoint = null;
-      timer = time.setTimeout(crash, 6_000 + Math.floor(strength * 8_000));
+      // Each run has the time for a snapshot and a restore test, without which nothing is pruned.
+      timer = time.setTimeout(crash, scanMs + 6_000 + Math.floor(strength * 8_000));
     };
     crash();
     return () => time.clearTimeout(timer);
