@@ -8,6 +8,7 @@ import {
   fillAndSnapshot,
   longTimeoutFlags,
   newLineage,
+  waitForMarkers,
 } from '../../../support/total-loss.ts';
 
 test('S6: a drill that wrote to the backup store is not mistaken for the lost idle cluster', async () => {
@@ -21,6 +22,7 @@ test('S6: a drill that wrote to the backup store is not mistaken for the lost id
   const liveCluster = clusterWith();
   await liveCluster.startHealthy();
   const { snapshot, pairs, lineage } = await fillAndSnapshot(liveCluster, shelf);
+  await waitForMarkers(liveCluster, snapshot);
   const restore = async ({ dataDir }: TestNode) => {
     const confirmFlags = ['--yes', '--lineage', lineage, '--data-dir', dataDir];
     const approved = await runE2d('restore', snapshot.id, ...confirmFlags, ...longTimeoutFlags);
