@@ -1,6 +1,6 @@
-import type { Proof } from '../../machines/backup/digests.ts';
 import type { WriteTimeRange } from '../../machines/backup/change-log-segments.ts';
 import type { CoverageRecord } from '../../machines/backup/coverage-records.ts';
+import type { Proof } from '../../machines/backup/digests.ts';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import { coverageRecordKey } from '../../src/cluster/backup/change-log/segments/change-log-layout.ts';
 import { RunningHash } from '../../src/cluster/backup/change-log/segments/running-hash.ts';

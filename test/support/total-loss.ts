@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { readReceipt } from '../../src/cluster/restore/receipt.ts';
 import { expect } from 'vitest';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
+import { readReceipt } from '../../src/cluster/restore/receipt.ts';
 import type { TestCluster } from './cluster.ts';
 import { expectEqualData } from './cluster-assertions.ts';
 import { underLoad } from './deadline-under-load.ts';

@@ -14,9 +14,9 @@ import { callE2d, callE2dJson } from '../../../support/call-e2d.ts';
 import { TestCluster } from '../../../support/cluster.ts';
 import { clientPairs, putKey } from '../../../support/keyspace.ts';
 import { fileTestStore } from '../../../support/shelf.ts';
-import { storeRevisions } from '../../../unit/cluster/backup/change-log/segments/samples.ts';
 import { longTimeoutFlags } from '../../../support/total-loss.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
+import { storeRevisions } from '../../../unit/cluster/backup/change-log/segments/samples.ts';
 
 const { directory, shelf, remove } = fileTestStore();
 let cluster: TestCluster;

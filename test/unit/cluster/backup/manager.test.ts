@@ -1,4 +1,3 @@
-import { ScriptedHistory, scanScripted } from './digests/scripted-history.ts';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
 import type { EtcdEndpoint } from '../../../../src/adapters/etcd/client/endpoint.ts';
@@ -14,6 +13,7 @@ import { type ManagerDeps, StoreManager } from '../../../../src/cluster/backup/m
 import { BackupFixture, nights } from '../../../support/built-backup.ts';
 import { load } from '../../base/config/machine.ts';
 import { putOf } from './change-log/segments/samples.ts';
+import { ScriptedHistory, scanScripted } from './digests/scripted-history.ts';
 import { temporaryDirectory } from './formats/samples.ts';
 import { buildRestoreTest } from './listing/build-entries.ts';
 

@@ -1,5 +1,3 @@
-import { sealProof } from '../../../../../src/cluster/backup/digests/sealed-proof.ts';
-import { DigestReader } from '../../../../../src/cluster/backup/digests/digest-reader.ts';
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Etcd3 } from 'etcd3';
@@ -15,6 +13,8 @@ import { ContinuousBackup } from '../../../../../src/cluster/backup/change-log/c
 import { segmentFilesIn } from '../../../../../src/cluster/backup/change-log/segment-files.ts';
 import { listChangeLog } from '../../../../../src/cluster/backup/change-log/segments/change-log-layout.ts';
 import { readChangeLog } from '../../../../../src/cluster/backup/change-log/segments/read-change-log.ts';
+import { DigestReader } from '../../../../../src/cluster/backup/digests/digest-reader.ts';
+import { sealProof } from '../../../../../src/cluster/backup/digests/sealed-proof.ts';
 import { SnapshotKey } from '../../../../../src/cluster/backup/formats/snapshot-key.ts';
 import type { Catalogue } from '../../../../../src/cluster/backup/listing/read-catalogue.ts';
 import { type EtcdCluster, startEtcdCluster } from '../../../../support/etcd-launcher.ts';

@@ -1,5 +1,3 @@
-import { compareWithStored } from '../../../../../src/cluster/backup/digests/compare-history.ts';
-import { DigestReader } from '../../../../../src/cluster/backup/digests/digest-reader.ts';
 import { mkdtemp, readdir, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -11,6 +9,8 @@ import { ContinuousBackup } from '../../../../../src/cluster/backup/change-log/c
 import { segmentFilesIn } from '../../../../../src/cluster/backup/change-log/segment-files.ts';
 import { listChangeLog } from '../../../../../src/cluster/backup/change-log/segments/change-log-layout.ts';
 import { readChangeLog } from '../../../../../src/cluster/backup/change-log/segments/read-change-log.ts';
+import { compareWithStored } from '../../../../../src/cluster/backup/digests/compare-history.ts';
+import { DigestReader } from '../../../../../src/cluster/backup/digests/digest-reader.ts';
 import { Catalogue } from '../../../../../src/cluster/backup/listing/read-catalogue.ts';
 import { callE2d, callE2dJson } from '../../../../support/call-e2d.ts';
 import { TestCluster } from '../../../../support/cluster.ts';

@@ -1,5 +1,3 @@
-import { proofOfSnapshot } from '../../../../../src/cluster/backup/digests/stored-proofs.ts';
-import { digestsOfFile } from '../../../../../src/cluster/backup/digests/scan-database.ts';
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -14,6 +12,8 @@ import { createEtcdEndpoint } from '../../../../../src/adapters/etcd/client/crea
 import type { EtcdEndpoint } from '../../../../../src/adapters/etcd/client/endpoint.ts';
 import { openFileStore } from '../../../../../src/adapters/object-stores/directory/store.ts';
 import type { Bounds, OpenStore } from '../../../../../src/adapters/object-stores/object-store.ts';
+import { digestsOfFile } from '../../../../../src/cluster/backup/digests/scan-database.ts';
+import { proofOfSnapshot } from '../../../../../src/cluster/backup/digests/stored-proofs.ts';
 import { SnapshotKey } from '../../../../../src/cluster/backup/formats/snapshot-key.ts';
 import { unpackSnapshot } from '../../../../../src/cluster/backup/formats/unpack-snapshot.ts';
 import { dataKey } from '../../../../../src/cluster/backup/listing/layout.ts';

@@ -1,5 +1,3 @@
-import { DigestReader } from '../../../../../src/cluster/backup/digests/digest-reader.ts';
-import { digestsOf, ScriptedHistory, scanScripted } from '../digests/scripted-history.ts';
 import { expect, onTestFinished, test } from 'vitest';
 import type { FollowedChanges } from '../../../../../machines/backup/snapshot-facts.ts';
 import type { SnapshotRecord } from '../../../../../machines/backup/snapshot-record.ts';
@@ -11,7 +9,9 @@ import { ContinuousBackup } from '../../../../../src/cluster/backup/change-log/c
 import type { LogSource } from '../../../../../src/cluster/backup/change-log/log-source.ts';
 import { RecordQueue } from '../../../../../src/cluster/backup/change-log/record-queue.ts';
 import { segmentFilesIn } from '../../../../../src/cluster/backup/change-log/segment-files.ts';
+import { DigestReader } from '../../../../../src/cluster/backup/digests/digest-reader.ts';
 import { BackupFixture, second } from '../../../../support/built-backup.ts';
+import { digestsOf, ScriptedHistory, scanScripted } from '../digests/scripted-history.ts';
 import { temporaryDirectory } from '../formats/samples.ts';
 
 const { signal } = new AbortController();

@@ -1,5 +1,3 @@
-import { startOfEmptyLog } from '../../../../../src/cluster/backup/change-log/log-start.ts';
-import { LogVerifier } from '../../../../../src/cluster/backup/change-log/log-verifier.ts';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,6 +12,8 @@ import { ChangeFollower } from '../../../../../src/cluster/backup/change-log/cha
 import { changeLogEndReason } from '../../../../../src/cluster/backup/change-log/change-log-end.ts';
 import { ChangeSpool } from '../../../../../src/cluster/backup/change-log/change-spool.ts';
 import { CommitTimes } from '../../../../../src/cluster/backup/change-log/commit-times.ts';
+import { startOfEmptyLog } from '../../../../../src/cluster/backup/change-log/log-start.ts';
+import { LogVerifier } from '../../../../../src/cluster/backup/change-log/log-verifier.ts';
 import { losesDeletions } from '../../../../../src/cluster/backup/change-log/lost-deletions.ts';
 import { segmentFilesIn } from '../../../../../src/cluster/backup/change-log/segment-files.ts';
 import { StoreUsageMeter } from '../../../../../src/cluster/backup/change-log/store-usage-meter.ts';

@@ -1,4 +1,3 @@
-import { proofOfSnapshot } from '../../../../../src/cluster/backup/digests/stored-proofs.ts';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { Readable } from 'node:stream';
@@ -7,6 +6,7 @@ import type {
   Bounds,
   ObjectStore,
 } from '../../../../../src/adapters/object-stores/object-store.ts';
+import { proofOfSnapshot } from '../../../../../src/cluster/backup/digests/stored-proofs.ts';
 import { backupMetaSchema } from '../../../../../src/cluster/backup/listing/backup-meta.ts';
 import { snapshotRecordSchema } from '../../../../../src/cluster/backup/listing/snapshot-record.ts';
 import {

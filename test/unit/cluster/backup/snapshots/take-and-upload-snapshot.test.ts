@@ -1,4 +1,3 @@
-import { ScriptedHistory, scanScripted } from '../digests/scripted-history.ts';
 import { expect, test } from 'vitest';
 import { systemClock } from '../../../../../src/base/clock/clock.ts';
 import { Catalogue } from '../../../../../src/cluster/backup/listing/read-catalogue.ts';
@@ -6,6 +5,7 @@ import type { OpenSnapshots } from '../../../../../src/cluster/backup/open-snaps
 import { takeAndUploadSnapshot } from '../../../../../src/cluster/backup/snapshots/take-and-upload-snapshot.ts';
 import { MemoryStore } from '../../../../support/memory-store.ts';
 import { revisionOf, storeRevisions } from '../change-log/segments/samples.ts';
+import { ScriptedHistory, scanScripted } from '../digests/scripted-history.ts';
 import { buildEntry } from '../listing/build-entries.ts';
 
 const etcdAt = (revision: number) =>

@@ -1,9 +1,9 @@
-import type { Proof } from '../../../../../../machines/backup/digests.ts';
 import { join } from 'node:path';
 import type {
   StoredEvent,
   StoredRevision,
 } from '../../../../../../machines/backup/change-log-segments.ts';
+import type { Proof } from '../../../../../../machines/backup/digests.ts';
 import type { ObjectStore } from '../../../../../../src/adapters/object-stores/object-store.ts';
 import {
   type ChangeLogBase,
