@@ -12,7 +12,7 @@ import { DigestReader } from '../backup/digests/digest-reader.ts';
 import type { RestoreContext, RestoreRequest } from './request.ts';
 
 const watchTimeoutMs = 5_000;
-/** A database up to this size is read in about a second, so its digest is always compared. */
+/** A database up to this size is read in about a second, which needs no notice. */
 const smallBytes = 64 * 2 ** 20;
 /** How many of the last stored revisions to compare. Fewer are tried if etcd has compacted them. */
 const windows = [100, 10, 1];
@@ -49,7 +49,6 @@ export async function whyOtherHistory(
   const endsAlike = range === undefined ? null : await hasSameEnd(range, context);
   if (endsAlike === false) return `${replaced}: it has different changes up to revision ${stored}.`;
   const isLarge = dbSizeBytes > smallBytes;
-  if (endsAlike && isLarge) return null;
   const verdict = await compareDigests(stored, isLarge, context);
   if (verdict === 'different') return `${replaced}: it has different keys than the backup.`;
   if (verdict !== 'same' && !endsAlike) {

@@ -132,11 +132,11 @@ describe('S26: a backup that e2d backup took', () => {
 
   test('S35: is refused for another history that ends with the same changes', async () => {
     expect(await outcomeOf({ early: 'other' })).toBe('E2D_OTHER_CLUSTER');
+    expect(await outcomeOf({ early: 'other', dbSizeBytes: 1e9 })).toBe('E2D_OTHER_CLUSTER');
   });
 
-  test('needs no read of the database where that is costly, useless or forbidden', async () => {
+  test('needs no read of the database where that is useless or forbidden', async () => {
     reads = 0;
-    expect(await outcomeOf({ dbSizeBytes: 1e9 })).toBe('accepted');
     expect(await outcomeOf({ changes: replaced })).toBe('E2D_OTHER_CLUSTER');
     expect(await outcomeOf({ compacted: 14 })).toMatch(/^warning: Cannot check .*compacted/);
     expect(await outcomeOf({ isRoot: false })).toBe('accepted');
