@@ -121,7 +121,7 @@ export const shutdownGuards: readonly Guard[] = [
     guard: 'the change log is continued from the database of the stopped etcd',
     prevents: 'The revisions just before a stop cannot be restored.',
     file: 'src/cluster/shutdown/finish-backup.ts',
-    find: 'if (data.revision > end.revision) {',
+    find: 'if (data.revision > end.revision || !end.isRestorable) {',
     without: 'if (false) {',
     caughtBy: inLifetime('a stop leaves no gap in the change log'),
   },

@@ -59,8 +59,8 @@ export const writerGuards: readonly Guard[] = [
     guard: 'segments of another history are marked',
     prevents: 'An operator is offered data that never existed.',
     file: 'src/cluster/backup/change-log/log-verifier.ts',
-    find: 'if (this.#firstUnverified !== null)',
-    without: 'if (false)',
+    find: 'this.recordRevert(this.#firstUnverified);',
+    without: '',
     caughtBy: { file, test: 'although the last segment' },
   },
   {
@@ -122,5 +122,18 @@ export const writerGuards: readonly Guard[] = [
     find: 'this.#recentReads += 1;',
     without: '',
     caughtBy: { file, test: 'growing pauses' },
+  },
+  {
+    id: 'S35-stop-after-revert',
+    rule: 'S35',
+    guard: 'a stop after a revert stores a snapshot',
+    prevents: 'The undone history is restored after a clean stop.',
+    file: 'src/cluster/shutdown/finish-backup.ts',
+    find: 'if (isUndone) {',
+    without: 'if (false) {',
+    caughtBy: {
+      file: 'test/unit/cluster/shutdown/finish-backup.test.ts',
+      test: 'a stop after a revert',
+    },
   },
 ];

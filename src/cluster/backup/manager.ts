@@ -25,7 +25,11 @@ import type { BackupHost } from './backup-host.ts';
 import { ContinuityWatch } from './change-log/continuity-watch.ts';
 import { ContinuousBackup, type LogOwner } from './change-log/continuous-backup.ts';
 import { ForkWatch } from './change-log/fork-watch.ts';
-import { compareWithStored, type HistoryVerdict } from './digests/compare-history.ts';
+import {
+  compareWithStored,
+  contradictsStored,
+  type HistoryVerdict,
+} from './digests/compare-history.ts';
 import { DigestReader, type DigestReaderDeps } from './digests/digest-reader.ts';
 import { withEncryptionGuard } from './encryption-guard.ts';
 import type { SnapshotManager, SnapshotRequest } from './host.ts';
@@ -245,6 +249,11 @@ export class StoreManager implements SnapshotManager {
   async compare({ lineage, endpoint }: LogOwner, signal: AbortSignal): Promise<HistoryVerdict> {
     const comparison = { endpoint, reader: this.#reader, clock: this.#deps.clock, signal };
     return compareWithStored(await this.open(), lineage, comparison);
+  }
+
+  async hasOtherHistory({ lineage, endpoint }: LogOwner, signal: AbortSignal): Promise<boolean> {
+    const comparison = { endpoint, reader: this.#reader, clock: this.#deps.clock, signal };
+    return contradictsStored(await this.open(), lineage, comparison);
   }
 
   /** The latest snapshot that was taken before a disruptive change. */

@@ -14,7 +14,7 @@ import type { HasShutdownHost, ShutdownHost, SnapshotBase, StoppedData } from '.
 
 export type FinishingHost = HasShutdownHost &
   Pick<DiskHost, 'readIdentity'> & {
-    readonly snapshots: Pick<SnapshotManager, 'storeChanges'> | null;
+    readonly snapshots: Pick<SnapshotManager, 'storeChanges' | 'hasOtherHistory'> | null;
   };
 
 type Resources = Pick<
@@ -27,6 +27,7 @@ type Request = NodeEffects['finishBackup']['input'];
 const listingTimeoutMs = 10_000;
 /** Includes the listings before and after the upload. */
 const changeLogTimeoutMs = 40_000;
+const comparisonTimeoutMs = 15_000;
 const snapshotTimeoutMs = 45_000;
 /** Long enough for the remaining members to elect a leader. */
 const quorumTimeoutMs = 2_500;
@@ -47,7 +48,7 @@ export async function finishBackup(
   const data = await host.readStoppedData();
   const possibleRevision = await acknowledgedRevisionOf(data, resources);
   let storedRevision: number | null = null;
-  const onStored = (revision: number) => {
+  const onStored = (revision: number | null) => {
     storedRevision = revision;
   };
   const finishing = { resources, host, request, signal: cancelled, onStored };
@@ -71,7 +72,7 @@ interface Finishing {
   readonly request: Request;
   readonly signal: AbortSignal;
   /** Receives the last revision that can be restored. */
-  readonly onStored: (revision: number) => void;
+  readonly onStored: (revision: number | null) => void;
 }
 
 /**
@@ -114,12 +115,20 @@ async function continueLog(
       problem: 'The data belongs to another cluster than the newest snapshot of its lineage.',
     };
   }
+  const backup = requireBackupStore(resources.host);
+  const owner = { lineage: request.lineage, endpoint: stoppedLogSource(data, host.history) };
+  // S35: after a revert, the backup can have this revision and still lack these writes.
+  const isUndone = await within(comparisonTimeoutMs, finishing, (step) =>
+    backup.hasOtherHistory(owner, step.signal),
+  ).catch(() => signal.throwIfAborted());
+  if (isUndone) {
+    finishing.onStored(null);
+    return { snapshotBase: { ...end.newest, isUndone } };
+  }
   // S35: changes that were stored during the read of the digests may only need to be verified.
   if (data.revision > end.revision || !end.isRestorable) {
-    const endpoint = stoppedLogSource(data, host.history);
-    const owner = { lineage: request.lineage, endpoint };
     // The snapshot makes up for a failure, or reports a broken backup store.
-    await requireBackupStore(resources.host)
+    await backup
       .storeChanges(signal, { areLast: true, owner })
       .catch(() => signal.throwIfAborted());
     end = (await readEnd(finishing)) ?? end;

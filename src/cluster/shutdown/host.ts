@@ -23,8 +23,11 @@ export type FirstSnapshot = Pick<
   readonly machines?: Readonly<Record<string, string>>;
 };
 
-/** The newest snapshot of a lineage, or the description of its first. */
-export type SnapshotBase = E2dEntry | FirstSnapshot;
+/**
+ * The newest snapshot of a lineage, or the description of its first. `isUndone` means that the
+ * cluster was reverted since, so the next snapshot starts a new history.
+ */
+export type SnapshotBase = (E2dEntry & { readonly isUndone?: true }) | FirstSnapshot;
 
 /** What a planned stop of etcd needs from a host that has a backup store (S29, S30). */
 export interface ShutdownHost {

@@ -40,8 +40,14 @@ export async function saveStoppedDatabase(
 ): Promise<void> {
   const newest = 'record' in base ? base : null;
   const { lineage, parent, requiredSize, settings } = 'record' in base ? base.record : base;
+  const differ = newest?.isUndone === true;
+  // The position of an undone history says nothing about this one.
+  const previous = {
+    ...(newest?.record ?? startOfLineage),
+    ...(differ && { raftTerm: 1, raftIndex: 0 }),
+  };
   await storeSnapshot(snapshots, {
-    source: sourceOf(database, newest?.record ?? startOfLineage),
+    source: sourceOf(database, previous),
     describe: {
       lineage,
       parent,
@@ -54,7 +60,7 @@ export async function saveStoppedDatabase(
       machines: 'record' in base ? {} : (base.machines ?? {}),
     },
     // Compare only with this snapshot. A later one from another member does not mean a rollback.
-    past: { newest, isInDoubt: false },
+    past: { newest, isInDoubt: false, changes: { upTo: 0, differ } },
     signal,
     wallTime: () => clock.wallTime(),
     ...environment,

@@ -157,7 +157,9 @@ export class ChangeFollower {
       await this.#watch(revision, watchSignal, abort);
     } catch (error) {
       controller.signal.throwIfAborted();
-      if (error instanceof EtcdError && !signal.aborted) this.#deps.verifier.noteBrokenConnection();
+      if (error instanceof CompactedError) this.#deps.verifier.cancelRead();
+      else if (error instanceof EtcdError && !signal.aborted)
+        this.#deps.verifier.noteBrokenConnection();
       throw error;
     } finally {
       controller.abort();
@@ -202,6 +204,7 @@ export class ChangeFollower {
     this.#newestHeaderRevision = revision;
     if (revision < after.revision) {
       const detail = `etcd is at revision ${revision}, but the backup store has ${after.revision}`;
+      this.#deps.verifier.recordRevert();
       throw new ChangeLogDivergedError(`the cluster was rolled back: ${detail}`);
     }
     this.#deps.onProgress(after.revision, 0, 0);

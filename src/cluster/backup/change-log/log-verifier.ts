@@ -78,6 +78,10 @@ export class LogVerifier {
     this.#arriving.clear();
   }
 
+  cancelRead(): void {
+    this.#deps.reader.cancel();
+  }
+
   noteBrokenConnection(): void {
     this.#deps.reader.forget();
     [this.#isConnected, this.#backlogAfter] = [false, null];
@@ -118,7 +122,7 @@ export class LogVerifier {
     }
     this.#result = result;
     if (result.verdict === 'different') {
-      if (this.#firstUnverified !== null) this.#record('diverged', this.#firstUnverified);
+      this.recordRevert(this.#firstUnverified);
       throw new ChangeLogDivergedError("etcd's history differs from the one in the backup store");
     }
     result.keys.apply(this.#backlog);
@@ -132,6 +136,13 @@ export class LogVerifier {
     if (!lacksDigests && run === proof.run) return;
     this.#record('verified', point, proof);
     this.#deps.records.startFlush(signal);
+  }
+
+  /** Makes a restore ask, until the new history has a snapshot. */
+  recordRevert(firstSegment: ChainPoint | null = null): void {
+    // Without a segment of that history, the record names a point that no segment has.
+    const unstored = { revision: this.#end.point.revision + 1, mark: '0'.repeat(16) };
+    this.#record('diverged', firstSegment ?? unstored);
   }
 
   add(revision: number, events: readonly StoredEvent[]): void {

@@ -5,6 +5,7 @@ import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import type { Clock } from '../../../base/clock/clock.ts';
 import { deadline, linkedTo } from '../../../base/clock/deadline.ts';
 import type { LogSource } from '../change-log/log-source.ts';
+import { buildChangeLog } from '../change-log/segments/change-log-layout.ts';
 import { eventLine } from '../change-log/segments/event-lines.ts';
 import { listLatestChangeLogs } from '../change-log/segments/list-change-logs.ts';
 import { RunningHash } from '../change-log/segments/running-hash.ts';
@@ -13,6 +14,7 @@ import type { DigestReader } from './digest-reader.ts';
 import { continuesRun } from './etcd-run.ts';
 import type { KeyChanges, KeyDigests } from './key-digests.ts';
 import { readHistoryEnd, type StoredEnd } from './stored-end.ts';
+import { storedDigestAt } from './stored-proofs.ts';
 
 const rereadTimeoutMs = 300_000;
 
@@ -31,21 +33,48 @@ export interface Comparison extends Bounds {
 
 /** Compares etcd with the end of a stored lineage. */
 export async function compareWithStored(
-  { catalogue, keys }: StoreView,
+  view: StoreView,
   lineage: string,
   comparison: Comparison,
 ): Promise<HistoryVerdict> {
   const { endpoint, reader, signal } = comparison;
-  const { objects } = catalogue.store;
-  const snapshots = snapshotsByLineage((await catalogue.list({ signal })).entries).get(lineage);
-  const records = latestHistory(snapshots ?? []).map(({ record }) => record);
-  const logs = await listLatestChangeLogs(objects, records, { signal });
-  const end = await readHistoryEnd(records, logs, { objects, keys, signal });
+  const { end } = await readLineage(view, lineage, signal);
   if (end === null) return 'unknown';
   if (continuesRun(reader.runOf(endpoint), end.run)) return 'same';
   // A lagging member would otherwise appear to have been rolled back.
   await endpoint.linearizableRead({ signal });
   return (await compareWithEnd(end, comparison)).verdict;
+}
+
+/**
+ * Tells whether a member has other keys than its lineage stored. This needs no quorum: a member that
+ * is behind the backup may only be lagging, so it is compared at its own revision.
+ */
+export async function contradictsStored(
+  view: StoreView,
+  lineage: string,
+  comparison: Comparison,
+): Promise<boolean> {
+  const { endpoint, reader, signal } = comparison;
+  const { end, records, logs, source } = await readLineage(view, lineage, signal);
+  if (!end?.verified.digest || continuesRun(reader.runOf(endpoint), end.run)) return false;
+  const { revision } = await endpoint.status({ signal });
+  if (revision >= end.point.revision)
+    return (await compareWithEnd(end, comparison)).verdict === 'different';
+  const base = records.find((record) => record.revision < revision && logs.has(record.id));
+  const log = base && buildChangeLog(base, logs.get(base.id) ?? [], view.keys);
+  const stored = log && (await storedDigestAt(log, log, revision, source));
+  if (!stored) return false;
+  const keys = await reader.read(endpoint, { from: revision, upTo: revision, signal });
+  return stored !== (keys.at(revision) ?? stored);
+}
+
+async function readLineage({ catalogue, keys }: StoreView, lineage: string, signal: AbortSignal) {
+  const source = { objects: catalogue.store.objects, keys, signal };
+  const snapshots = snapshotsByLineage((await catalogue.list({ signal })).entries).get(lineage);
+  const records = latestHistory(snapshots ?? []).map(({ record }) => record);
+  const logs = await listLatestChangeLogs(source.objects, records, { signal });
+  return { end: await readHistoryEnd(records, logs, source), records, logs, source };
 }
 
 /**
@@ -90,7 +119,7 @@ async function judge(
   if (continuesRun(reader.runOf(endpoint), end.run)) return 'same';
   if (digestsIn(end).some(({ revision }) => keys.at(revision) === null)) return 'unknown';
   try {
-    if (!(await hasUnverifiedChanges(end, comparison))) return 'different';
+    if (!(await matchesUnverifiedChanges(end, comparison))) return 'different';
   } catch (error) {
     if (error instanceof CompactedError) return 'unknown';
     throw error;
@@ -99,7 +128,7 @@ async function judge(
 }
 
 /** Checks that etcd has the changes that were stored after the last verified point. */
-async function hasUnverifiedChanges(
+async function matchesUnverifiedChanges(
   { verified, point }: StoredEnd,
   { endpoint, clock, signal: stop }: Comparison,
 ): Promise<boolean> {

@@ -78,14 +78,21 @@ export class DigestReader {
   }
 
   /** Keeps digests that were read from this run, so that its watches need no read of their own. */
-  keep(run: EtcdRun | null, keys: KeyDigests, compactedTo = 0): void {
+  keep(run: EtcdRun | null, keys: KeyDigests, readFrom: number): void {
+    const compactedTo = keys.first > readFrom ? keys.first : 0;
     if (run !== null) this.#kept = { runId: run.id, keys, compactedTo };
   }
 
-  /** Also cancels the read. After a connection has broken, etcd may have restarted unnoticed. */
-  forget(): void {
+  /** Cancels the read that is under way. */
+  cancel(): void {
     this.#connection.abort();
-    [this.#kept, this.#connection] = [null, new AbortController()];
+    this.#connection = new AbortController();
+  }
+
+  /** Call this when a connection breaks, because etcd may have restarted unnoticed. */
+  forget(): void {
+    this.cancel();
+    this.#kept = null;
   }
 
   #keptFor(endpoint: LogSource, { from, upTo }: Wanted): KeyDigests | null {
@@ -105,7 +112,7 @@ export class DigestReader {
       for await (const chunk of (await endpoint.snapshot({ signal })).chunks) await scan.add(chunk);
       const keys = await scan.finish();
       signal.throwIfAborted();
-      this.keep(run, keys, keys.first > from ? keys.first : 0);
+      this.keep(run, keys, from);
       return keys;
     } finally {
       link.abort(undefined);

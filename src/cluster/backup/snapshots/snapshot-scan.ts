@@ -14,7 +14,7 @@ export interface ScanOptions {
   readonly run?: string | undefined;
   /** Where the lineage's backup ends. A snapshot that contradicts it starts a new history. */
   readonly storedEnd?: StoredEnd | null;
-  readonly onScanned?: (keys: KeyDigests) => void;
+  readonly onScanned?: (keys: KeyDigests, readFrom: number) => void;
   readonly onScanFailed?: (problem: unknown) => void;
 }
 
@@ -24,6 +24,7 @@ export interface ScanOptions {
  */
 export class SnapshotScan {
   readonly #revision: number;
+  readonly #from: number;
   readonly #options: ScanOptions & Bounds;
   readonly #scan: DatabaseScan;
   #hasFailed = false;
@@ -32,10 +33,8 @@ export class SnapshotScan {
     const { scan = databaseScanIn(), storedEnd } = options;
     this.#revision = revision;
     this.#options = { ...options, signal };
-    this.#scan = scan({
-      from: Math.min(revision, storedEnd?.verified.revision ?? revision),
-      signal,
-    });
+    this.#from = Math.min(revision, storedEnd?.verified.revision ?? revision);
+    this.#scan = scan({ from: this.#from, signal });
   }
 
   async *of(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
@@ -51,7 +50,7 @@ export class SnapshotScan {
     const first = Math.max(this.#revision, (keys?.revision ?? 0) - maxRecordedDigests);
     const range = keys?.range(first, keys.revision) ?? { first, digests: '' };
     const isOtherHistory = keys && storedEnd ? contradicts(keys, storedEnd) : false;
-    if (keys !== null) onScanned?.(keys);
+    if (keys !== null) onScanned?.(keys, this.#from);
     return { proof: { ...range, ...(run !== undefined && { run }) }, isOtherHistory };
   }
 

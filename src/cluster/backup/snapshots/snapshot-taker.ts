@@ -92,7 +92,7 @@ export class SnapshotTaker {
     const run = reader.runOf(request.endpoint);
     const { abandonedId } = changes;
     const taking = { ...request, seen: listing, abandonedId, clock, run, onProblem, signal };
-    const onScanned = (keys: KeyDigests) => reader.keep(run, keys);
+    const onScanned = (keys: KeyDigests, from: number) => reader.keep(run, keys, from);
     const save = (extra: Pick<TakeRequest, 'onStarted' | 'onScanned'>) =>
       takeAndUploadSnapshot(snapshots, { ...taking, ...extra, environment });
     const record = await (request.startsLog

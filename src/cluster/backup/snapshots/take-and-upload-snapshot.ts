@@ -43,7 +43,7 @@ export interface TakeRequest
   readonly onProblem: (message: string) => void;
   readonly onProgress?: OnProgress;
   readonly onStarted?: (snapshot: StartedSnapshot) => void;
-  readonly onScanned?: (keys: KeyDigests) => void;
+  readonly onScanned?: (keys: KeyDigests, readFrom: number) => void;
 }
 
 /**
@@ -99,8 +99,8 @@ export async function takeAndUploadSnapshot(
           passToLog = (keys) => resolve(keys?.at(revision) ?? null);
         }),
       }),
-    onScanned: (keys) => {
-      request.onScanned?.(keys);
+    onScanned: (keys, readFrom) => {
+      request.onScanned?.(keys, readFrom);
       passToLog?.(keys);
     },
     onScanFailed: (error) => {

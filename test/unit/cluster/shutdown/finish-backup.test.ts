@@ -23,7 +23,10 @@ test.each([
     readBackupEnd,
     saveStoppedData: () => wait(ms),
   };
-  const host = { shutdown, snapshots: { storeChanges: () => wait(9_000) } };
+  const host = {
+    shutdown,
+    snapshots: { storeChanges: () => wait(9_000), hasOtherHistory: async () => false },
+  };
   const finished = finishBackup(
     { host, etcd: null, clock: systemClock } as never,
     { lineage, endpoints: [] } as never,
@@ -35,4 +38,24 @@ test.each([
     vi.advanceTimersByTime(10);
   }
   expect(await finished).toMatchObject({ revision: 120, ...result });
+});
+
+test('S35: a stop after a revert takes a snapshot, although the backup has a later revision', async () => {
+  const store = new BackupFixture();
+  const members = [{ id: 'm1', name: 'n1', peerUrls: [], clientUrls: [], learner: false }];
+  const { lineage } = store.snapshot(100, { members });
+  const shutdown = {
+    readStoppedData: async () => ({ revision: 95, loggedRevision: 95, memberIds: ['m1'] }),
+    open: async () => store.view,
+    readBackupEnd,
+    saveStoppedData: vi.fn(),
+  };
+  const host = { shutdown, snapshots: { hasOtherHistory: async () => true } };
+  const finished = await finishBackup(
+    { host, etcd: null, clock: systemClock } as never,
+    { lineage, endpoints: [] } as never,
+    new AbortController().signal,
+  );
+  expect(finished).toMatchObject({ storedRevision: 95 });
+  expect(shutdown.saveStoppedData.mock.calls[0]?.[0]).toMatchObject({ isUndone: true });
 });

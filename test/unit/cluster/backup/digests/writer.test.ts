@@ -39,6 +39,7 @@ async function writerOf(
     environment: { scan: scanScripted },
     runOf: () => ({ id, witnessed: new Set(seen) }),
     onProblem: () => undefined,
+    etcdVersion: async () => '3.6.14',
     lineage: async () => 'oak',
   } as never);
   onTestFinished(() => manager.close());
@@ -157,6 +158,30 @@ test('S35: changes are reported as verified only once the backup store says so',
   create.mockRestore();
   await writer.store('a=2');
   expect(await recordsThen).toContain('5-verified');
+});
+
+test.each([
+  ['behind the backup', reverted.slice(0, 2)],
+  ['at its end', reverted],
+])('S35: a revert is recorded before any new segment, with etcd %s', async (_, writes) => {
+  const { next, records } = await backedUp();
+  const writer = await next(writes);
+  writer.release();
+  await writer.verdict();
+  expect(records()).toEqual(['5-diverged']);
+  expect(await writer.manager.read(['oak'], signal)).toHaveProperty('point');
+});
+
+test.each([
+  ['lags', stored.slice(0, 2), false],
+  ['is ahead', [...stored, 'a=1'], false],
+  ['was reverted, and is behind', reverted.slice(0, 2), true],
+  ['was reverted, and has caught up', reverted, true],
+])('S35: a stopping member that %s is compared with the backup', async (_, writes, isOther) => {
+  const etcd = new ScriptedHistory(...writes);
+  const { manager } = await writerOf((await backedUp()).objects, etcd, 'second');
+  const owner = { lineage: 'oak', endpoint: etcd.endpoint };
+  expect(await manager.hasOtherHistory(owner, signal)).toBe(isOther);
 });
 
 test('S35: an unverified segment is not stored without its mark', async () => {
