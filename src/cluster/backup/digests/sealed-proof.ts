@@ -1,24 +1,11 @@
 import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto';
-import { z } from 'zod';
-import { digestLength, type Proof } from '../../../../machines/backup/digests.ts';
+import type { Proof } from '../../../../machines/backup/digests.ts';
 import { corruptError } from '../../../base/errors/format-errors.ts';
 import { jsonOrNull } from '../../../base/errors/json-or-null.ts';
+import { proofSchema } from '../change-log/segments/event-lines.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 
 const [nonceBytes, tagBytes] = [12, 16];
-
-export const proofSchema = z.object({
-  first: z.int().nonnegative(),
-  digests: z.string().refine(({ length }) => length % digestLength === 0),
-  run: z.string().exactOptional(),
-  since: z
-    .object({
-      revision: z.int().nonnegative(),
-      hash: z.string().regex(/^[0-9a-f]{64}$/),
-      digest: z.string().length(digestLength).nullable(),
-    })
-    .exactOptional(),
-}) satisfies z.ZodType<Proof>;
 
 /**
  * Encodes a proof for an object that is stored in plain text. With a key, it reveals nothing, and

@@ -4,8 +4,8 @@ import type {
   StoredLease,
   StoredRevision,
 } from '../../../../../machines/backup/change-log-segments.ts';
+import { digestLength, type Proof } from '../../../../../machines/backup/digests.ts';
 import { jsonOrNull } from '../../../../base/errors/json-or-null.ts';
-import { proofSchema } from '../../digests/sealed-proof.ts';
 import { type CommonLine, parseCommonLine } from './common-lines.ts';
 
 /**
@@ -36,6 +36,19 @@ export const headerSchema = z.object({
 });
 
 export type SegmentHeader = Readonly<z.infer<typeof headerSchema>>;
+
+export const proofSchema = z.object({
+  first: z.int().nonnegative(),
+  digests: z.string().refine(({ length }) => length % digestLength === 0),
+  run: z.string().exactOptional(),
+  since: z
+    .object({
+      revision: z.int().nonnegative(),
+      hash,
+      digest: z.string().length(digestLength).nullable(),
+    })
+    .exactOptional(),
+}) satisfies z.ZodType<Proof>;
 
 const footerSchema = z.object({
   last: revision,
