@@ -96,7 +96,7 @@ export class BackupLifetimeChecker implements Checker {
     const [due] = since;
     if (due === undefined || due.atMs > dueMs || due.atMs <= this.#calmSinceMs) return;
     if (since.some(({ atMs }, at) => atMs - (since[at - 1] ?? due).atMs > longestPauseMs)) return;
-    if (!isJudged(world, store, due.clusterId)) return;
+    if (!isJudged(store, due.clusterId)) return;
     if (storedUpTo(store, due.clusterId) >= Number(due.revision)) return;
     this.#report(`etcd keeps accepting writes, but revision ${due.revision} is not backed up`);
     this.#calmSinceMs = Number.POSITIVE_INFINITY;
@@ -108,7 +108,7 @@ export class BackupLifetimeChecker implements Checker {
     const { disk, etcd } = machines.find((one) => one.name === name) ?? {};
     const clusterId = disk?.data?.clusterId;
     if (store === null || clusterId === undefined || etcd?.isRunning) return;
-    if (sinceMs <= this.#calmSinceMs || !isJudged(world, store, clusterId)) return;
+    if (sinceMs <= this.#calmSinceMs || !isJudged(store, clusterId)) return;
     this.#stopped.set(name, clusterId);
     // Machines that stopped with an earlier cluster's data are no members of this one.
     const haveAllStopped = machines.every((one) => {
@@ -144,10 +144,10 @@ function isFollower({ etcd }: World, { disk: { data } }: SimulatedMachine): bool
 }
 
 /**
- * Damage destroys what was stored, and a reverted disk uses the same revisions twice. Foreign
- * objects and damage to the backup of another cluster excuse nothing.
+ * Damage destroys what was stored. Foreign objects and damage to the backup of another cluster
+ * excuse nothing.
  */
-function isJudged({ rollBackCount }: World, store: SimulatedStore, clusterId: ClusterId): boolean {
+function isJudged(store: SimulatedStore, clusterId: ClusterId): boolean {
   const intactIds = new Set(intactSnapshots(store).map(({ id }) => id));
   const isDamaged = ({ id, record }: E2dEntry) => {
     const data = store.objects.get(dataKey(id));
@@ -157,7 +157,7 @@ function isJudged({ rollBackCount }: World, store: SimulatedStore, clusterId: Cl
       !intactIds.has(id) || [...store.damagedSegments].some((key) => key.startsWith(directory))
     );
   };
-  return rollBackCount === 0 && !store.snapshots.some(isDamaged);
+  return !store.snapshots.some(isDamaged);
 }
 
 /** Returns the last revision of a cluster that a snapshot and the changes after it lead to. */
