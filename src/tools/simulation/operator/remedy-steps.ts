@@ -8,6 +8,7 @@ import { RestoreFailed, runE2d } from './commands.ts';
 import { resetNodes } from './reset.ts';
 import { type Node, risks, type Step } from './step.ts';
 import { certificateSteps, enableTlsStep } from './tls-steps.ts';
+import { preferUnverifiedEnd } from './unverified-end.ts';
 
 interface RemedyContext {
   /** The node whose status shows the remedy. */
@@ -54,7 +55,11 @@ function commandStep(args: readonly string[], risk: number, context: RemedyConte
   return {
     text: `e2d ${args.join(' ')} on ${machine.name}`,
     risk,
-    take: () => runE2d(context.world, machine, args),
+    take: async () => {
+      if (risk !== risks.next)
+        await preferUnverifiedEnd(context.world, context.node, args.at(-1) ?? '');
+      await runE2d(context.world, machine, args);
+    },
     instead: (error) => suggestedSteps(error, args, context),
   };
 }

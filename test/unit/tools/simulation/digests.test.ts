@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import { changeLogWritersIn } from '../../../../src/tools/simulation/change-faults.ts';
 import { storedUpTo } from '../../../../src/tools/simulation/checkers/backup-lifetime.ts';
+import { canRestore } from '../../../../src/tools/simulation/checkers/liveness.ts';
+import { repair } from '../../../../src/tools/simulation/repair.ts';
 import { storeOf } from './checkers/run-world.ts';
 import { historyWorld } from './history-world.ts';
 
@@ -41,6 +43,16 @@ test.each([
   await put({ later: '1' }, 3_000);
   expect(await loseDisks()).toBeNull();
   expect([await restore(offeredPoints()[at]), said()]).toEqual([keys, []]);
+});
+
+test('an operator who knows of no revert restores the unverified end', async () => {
+  const { run, reboot, put, loseDisks, restored } = await slowWorld();
+  await reboot();
+  await put({ later: '1' }, 3_000);
+  await loseDisks();
+  expect(canRestore(run.world)).toBe(false);
+  expect((await repair(run.world, () => undefined)).violations).toEqual([]);
+  expect(restored()).toEqual({ job: 'done', later: '1' });
 });
 
 test('a read that etcd interrupts is repeated, and verifies what was stored meanwhile', async () => {

@@ -29,6 +29,7 @@ export async function historyWorld(options: Parameters<typeof continuousBackupWo
     until(() => world.machines.every((one) => statusOf(one)?.quorum.state === 'held'));
   return {
     ...cluster,
+    restored,
     until,
     untilServing,
     status: () => statusOf(first),
