@@ -1,12 +1,13 @@
+import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { cp, mkdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
 import type { Etcd3 } from 'etcd3';
 import { TestCluster } from '../test/support/cluster.ts';
 import { LoopbackBlock } from '../test/support/loopback.ts';
-import { type TestNode, testedE2d } from '../test/support/test-node.ts';
+import { childEnvironment, type TestNode, testedE2d } from '../test/support/test-node.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
-import { runOrThrow } from './command.ts';
 import { printTable, secondsOf } from './compare.ts';
 import {
   clientOf,
@@ -24,7 +25,6 @@ interface Options {
   readonly runs: number;
   /** The command of another build. */
   readonly other: readonly string[] | null;
-  readonly takesSecondSnapshot: boolean;
 }
 
 const [writes, writers] = [10_000, 50];
@@ -46,14 +46,12 @@ export async function measureNode(options: Options): Promise<void> {
   const cluster = new TestCluster({ size: 1, defaultTimeouts: true, flags, places });
   const node = cluster.node(0);
   const [machine, template] = [dirname(node.dataDir), join(cluster.directory, 'template')];
-  const restore = (...args: string[]) =>
-    runOrThrow(node, 'snapshot', 'restore', ...args, '--yes', '--name=n1', '--host', node.host);
   const store = `--snapshot-backup-url=file://${machine}/store/`;
   const builds = Object.entries({ [thisBuild]: testedE2d, [otherBuild]: options.other });
   const samples = new NamedSamples();
   try {
     node.program = options.other ?? testedE2d;
-    await restore(options.file);
+    await restore(node, options.file);
     await rename(node.dataDir, template);
     for (let run = 0; run < options.runs; run += 1) {
       for (const [name, program] of run % 2 === 0 ? builds : builds.toReversed()) {
@@ -63,12 +61,12 @@ export async function measureNode(options: Options): Promise<void> {
         await mkdir(join(machine, 'store'), { recursive: true });
         await cp(template, node.dataDir, { recursive: true });
         await flushDisk(machine);
-        const figures = await backUp(node, store, options);
+        const figures = await backUp(node, store);
         await node.killBoth();
         await node.loseDisk();
         samples.add(name, {
           ...figures,
-          'Restore, s': await secondsOf(() => restore('latest', store)),
+          'Restore, s': await secondsOf(() => restore(node, 'latest', store)),
         });
       }
     }
@@ -79,7 +77,15 @@ export async function measureNode(options: Options): Promise<void> {
   printGoals(samples);
 }
 
-async function backUp(node: TestNode, store: string, { takesSecondSnapshot }: Options) {
+/** `TestNode.run` would give up after a minute. */
+function restore({ program, host, dataDir }: TestNode, ...args: string[]): Promise<unknown> {
+  const flags = ['--yes', '--name=n1', '--host', host, '--data-dir', dataDir];
+  const [command = '', ...rest] = [...program, 'snapshot', 'restore', ...args, ...flags];
+  const env = { ...childEnvironment(), GOMAXPROCS: undefined };
+  return promisify(execFile)(command, rest, { env, timeout: withinMs });
+}
+
+async function backUp(node: TestNode, store: string) {
   node.start(store);
   const url = `http://${node.endpoint}`;
   const isHealthy = async () => (await fetch(`${url}/health`)).ok;
@@ -93,7 +99,6 @@ async function backUp(node: TestNode, store: string, { takesSecondSnapshot }: Op
     const cpuMicros = (1e6 * (cpuSeconds(node.e2dPid!) - cpuBefore)) / writes;
     const compact = () => client.kv.compact({ revision, physical: true });
     const compactionMs = await longestWriteMs(client, compact);
-    if (takesSecondSnapshot) await runOrThrow(node, 'snapshot', 'save');
     const peakMb = peakResidentMb(node.e2dPid!);
     const restartMs = await longestWriteMs(client, async () => {
       await node.killE2d();

@@ -1,7 +1,7 @@
 /**
  * Measures what the digests of all keys cost, and the alternatives. README.md has the method.
  *
- * `tsx bench/digest.ts --dir DIR [--other DIR] [--keys N] [--runs N] [--second-snapshot] [PART...]`
+ * `tsx bench/digest.ts --dir DIR [--other DIR] [--keys N] [--runs N] [PART...]`
  */
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -12,13 +12,7 @@ import { measureReads, measureUpdates } from './digest-reads.ts';
 
 const text = { type: 'string' } as const;
 const { values, positionals } = parseArgs({
-  options: {
-    dir: text,
-    other: text,
-    keys: text,
-    runs: text,
-    'second-snapshot': { type: 'boolean' },
-  },
+  options: { dir: text, other: text, keys: text, runs: text },
   allowPositionals: true,
 });
 if (values.dir === undefined) throw new Error('Pass --dir, a directory for the filled databases.');
@@ -29,14 +23,13 @@ const other =
   values.other === undefined
     ? null
     : [process.execPath, resolve(values.other, 'dist/src/cli/main.js')];
-const takesSecondSnapshot = values['second-snapshot'] === true;
 
 /** Four of these keys fill a page of 4 kB. */
 const manyKeys = () => cachedSnapshot(directory, keys, 840);
 const largeValues = () => cachedSnapshot(directory, Math.ceil(keys / 1_000), 1_000_000);
 const parts: Readonly<Record<string, () => Promise<unknown>>> = {
   fill: () => manyKeys().then(largeValues),
-  node: async () => measureNode({ file: await manyKeys(), runs, other, takesSecondSnapshot }),
+  node: async () => measureNode({ file: await manyKeys(), runs, other }),
   reads: async () =>
     measureReads(`${keys} keys`, { file: await manyKeys(), pageKeys: 10_000, runs }),
   large: async () =>
