@@ -41,7 +41,7 @@ export const writerGuards: readonly Guard[] = [
     file: 'src/cluster/backup/digests/etcd-run.ts',
     find: 'run.witnessed.has(writerId)',
     without: 'true',
-    caughtBy: { file, test: 'marked if a revert is possible' },
+    caughtBy: { file, test: 'a revert is possible' },
   },
   {
     id: 'S35-writer-mark-first',
@@ -91,7 +91,7 @@ export const writerGuards: readonly Guard[] = [
     file: 'src/cluster/backup/snapshots/snapshot-taker.ts',
     find: "return verdict === 'same';",
     without: 'return true;',
-    caughtBy: { file, test: 'with other keys' },
+    caughtBy: { file, test: 'a snapshot is due at the position' },
   },
   {
     id: 'S35-snapshot-history',
@@ -101,7 +101,7 @@ export const writerGuards: readonly Guard[] = [
     file: 'src/cluster/backup/snapshots/snapshot-scan.ts',
     find: 'contradicts(keys, storedEnd)',
     without: 'false',
-    caughtBy: { file, test: 'with other keys' },
+    caughtBy: { file, test: 'a snapshot is due at the position' },
   },
   {
     id: 'S35-sealed-name',

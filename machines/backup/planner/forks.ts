@@ -1,3 +1,4 @@
+import { largest } from '../../largest.ts';
 import { branchDigits, restorePointName, utcSeconds } from '../snapshot-id.ts';
 import { isE2dEntry, takenAtMs } from '../snapshot-order.ts';
 import type { Branch } from './branches.ts';
@@ -33,8 +34,8 @@ export function chooseBranch(
   if (comparer.unread !== null) return comparer.unread;
   if (!isAgreed) {
     const paths = pathsOf(meant, requester);
-    const why = `the backup has forked, probably because the cluster was reverted, and e2d cannot prove which history the cluster had last. ${paths.map(describe).join(' ')}`;
-    const revision = Math.max(...meant.map(({ outcome }) => outcome.revision ?? 0));
+    const why = `the backup has forked, because the cluster was reverted or a backup is damaged. e2d cannot prove which history the cluster had last. ${paths.map(describe).join(' ')}`;
+    const revision = largest(meant.map(({ outcome }) => outcome.revision ?? 0));
     return { ...refusePoint('forked', { point, why }, paths.map(pointOf)), revision };
   }
   const { outcome } = first;

@@ -192,7 +192,7 @@ function contentCheck({ snapshots, signal }: StoreSession, inWorkDir: InWorkDir)
     const content = (await verifyRecordedDatabase(entry, snapshots, bounds))
       ? 'It is an etcd database.'
       : 'It was an etcd database when it was encrypted; pass its key to check that again.';
-    return `Size and SHA-256 match. ${content} Use --restore to test its change log too.`;
+    return `Size and SHA-256 match. ${content} Use --restore to test its digest and change log too.`;
   };
   return async (entry, { onProgress }) => {
     const verdict = { id: entry.id, rtoMs: null, verifiedRevision: null };

@@ -76,7 +76,7 @@ async function mismatchError(
   scan: Scan,
 ): Promise<DigestError> {
   const errorFor = (at: number, lastGoodRevision: number | null) => {
-    const what = `its keys at revision ${at} are not those that etcd held`;
+    const what = `its keys at revision ${at} do not match the stored digest`;
     return new DigestError({ plan, what, lastGoodRevision });
   };
   if (revision === snapshotRevision) return errorFor(revision, null);

@@ -101,7 +101,11 @@ function restoreWait(snapshot: NodeSnapshot): WaitReport | null {
   if (snapshot.matches({ active: { restoringFromSnapshot: 'faltering' } })) {
     const isDropped = order?.kind === 'goBack' && identity.plan === null;
     const next = isDropped ? 'the request is cancelled' : 'will be retried';
-    const message = `a step of the restore failed, and ${next}: ${fault?.message ?? 'unknown cause'}`;
+    const isQuestion = !isDropped && Object.hasOwn(choicesByCode, fault?.code ?? '');
+    const state = isQuestion
+      ? 'an operator must choose the restore point'
+      : `a step of the restore failed, and ${next}`;
+    const message = `${state}: ${fault?.message ?? 'unknown cause'}`;
     // Other requests are dropped after a failure, so their cause does not keep the node waiting.
     const isRetried = order === null || order.kind === 'approve';
     const free = takeAction('repair-disk', 'Free disk space. The restore continues automatically.');
@@ -131,7 +135,7 @@ const replaceFiles = 'Put the missing or damaged files back into the backup stor
 /** S24: these errors show no missing or unreadable file. */
 const repairsByCode: Readonly<Record<string, string>> = {
   E2D_SNAPSHOT_DIGEST:
-    'If files in the backup store were changed, put the originals back. To get the data unverified, export it with "e2d snapshot get --skip-verification".',
+    'You can export the data unverified with "e2d snapshot get --skip-verification". If files in the backup store were changed, put the originals back, and restart e2d.',
   E2D_SNAPSHOT_KEY: 'Restart e2d with the missing key in --snapshot-decryption-key-file.',
   E2D_SNAPSHOT_NEWER: 'Use the etcd version that wrote the snapshot, or a newer one.',
 };

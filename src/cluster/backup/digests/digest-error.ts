@@ -21,7 +21,7 @@ export class DigestError extends E2dError {
   constructor(finding: Finding, point = lastGoodPointOf(finding)) {
     const name = nameOfPlan(finding.plan);
     const instead =
-      point === null ? '' : `To accept the loss of all later writes, use ${point} instead. `;
+      point === null ? 'To find an earlier point, run "e2d snapshot list --ranges". ' : `To accept the loss of all later writes, use ${point} instead. `;
     super(`The data of ${name} failed verification: ${finding.what} (S35).`, {
       code: 'E2D_SNAPSHOT_DIGEST',
       remedy:

@@ -95,5 +95,5 @@ test('a restore refuses keys that differ from the digest', async () => {
     if (body.kind === 'data') store.put(key, { ...body, keyspace: { ...body.keyspace, keys: [] } });
   }
   expect(await loseDisks()).toBeNull();
-  expect(status()?.waitingFor?.sentence).toContain('not those that etcd held');
+  expect(status()?.waitingFor?.sentence).toContain('do not match the stored digest');
 });
