@@ -28,8 +28,8 @@ export function positionOf({ revision, raftTerm, raftAppliedIndex }: MemberStatu
 }
 
 /**
- * S26: returns what a member's status, read through the quorum, shows against a lineage. Null proves
- * nothing, because a restore can repeat both the cluster ID and the position.
+ * S26: returns what a member's status, read through the quorum, shows against a lineage. Null
+ * proves nothing, because a restore can repeat both the cluster ID and the position.
  */
 export function doubtFromStatus(
   { clusterId, position }: LineageEvidence,

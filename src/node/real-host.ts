@@ -53,13 +53,9 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
   const disk = realDiskHost(config, { ...deps, ...diskParts, chosen: selector });
   const onProgress = (message: string) => log.info(message);
   const staging = new RestoreStaging({ dataDir, clock, binaries, onProgress });
-  const receipts = new ReceiptManager({
-    stateDir,
-    clock,
-    onProblem: warn,
-    backedUpTo: async (lineage) =>
-      (snapshots && backup?.restorableUpTo(() => snapshots.open(), lineage)) ?? null,
-  });
+  const backedUpTo = async (lineage: string) =>
+    (snapshots && backup?.restorableUpTo(() => snapshots.open(), lineage)) ?? null;
+  const receipts = new ReceiptManager({ stateDir, clock, onProblem: warn, backedUpTo });
   const backup = config.snapshots && (await import('./backup-code.ts'));
   const runs = backup && new backup.LocalRuns(config.urls.clientAdvertise, newRunId);
   const snapshots: StoreManager | null =

@@ -2,6 +2,7 @@
  * S35: a cluster that is reverted while the listing hides its last writes keeps its ordinal. What
  * looks like one history then has several branches, in one change log or in several.
  */
+import { largest } from '../../largest.ts';
 import type { History } from '../histories.ts';
 import type { E2dEntry } from '../snapshot-order.ts';
 import { narrowedTo, tipsOf } from './chains.ts';
@@ -30,7 +31,7 @@ export function decidingSnapshots(
 ): readonly E2dEntry[] {
   const ends = snapshots.map(({ id }) => logs.get(id)).map((log) => (log ? newestIn(log) : 0));
   const used = ends.flatMap((end, at) => (end > 0 ? [at] : [])).slice(0, minLogs);
-  const last = Math.max(minLogs - 1, ...used);
+  const last = largest(used, minLogs - 1);
   const newest = snapshots[0]?.record.revision ?? 0;
   return snapshots.filter((_, at) => at <= last || (ends[at] ?? 0) > newest);
 }

@@ -16,7 +16,7 @@ export function undoubted({ snapshots }: History, contents: StoreContents): Stor
   return { ...contents, logs };
 }
 
-/** S35: only an operator can choose between losing writes and a state that may never have existed. */
+/** S35: only an operator can choose between lost writes and data that may never have existed. */
 export function refuseDoubtful(
   { entry, revision, isDoubtful }: RestorePlan,
   { history, contents }: Branch,

@@ -30,7 +30,7 @@ interface CheckDeps {
   readonly log: Pick<Log, 'info' | 'warn'>;
 }
 
-/** S35: compares a new connection with the lineage that it continues, while its writes are stored. */
+/** S35: compares a new connection with the lineage that it continues, while writes are stored. */
 export class HistoryCheck {
   /** Set once it is known that the lineage cannot be continued. */
   doubt: Doubt | null = null;

@@ -124,7 +124,7 @@ export class ChangeFollower {
     if (revision > this.end.point.revision) await this.#followUpTo(revision, signal);
   }
 
-  /** Compares etcd with the log while no watch runs, if a revert is possible. Throws like `follow`. */
+  /** Compares etcd with the log without a watch, if a revert is possible. Throws like `follow`. */
   async ruleOutRevert(signal: AbortSignal): Promise<void> {
     const { verifier, endpoint } = this.#deps;
     if (verifier.isRevertRuledOut) return;

@@ -47,8 +47,8 @@ export async function compareWithStored(
 }
 
 /**
- * Tells whether a member has other keys than its lineage stored. This needs no quorum: a member that
- * is behind the backup may only be lagging, so it is compared at its own revision.
+ * Tells whether a member has other keys than its lineage stored. This needs no quorum: a member
+ * that is behind the backup may only be lagging, so it is compared at its own revision.
  */
 export async function contradictsStored(
   view: StoreView,
@@ -78,8 +78,8 @@ async function readLineage({ catalogue, keys }: StoreView, lineage: string, sign
 }
 
 /**
- * S35: the one proof that etcd continues a stored history. `received` has the changes that this etcd
- * process has sent after a revision, so a read that began back then is recent enough.
+ * S35: the one proof that etcd continues a stored history. `received` has the changes that this
+ * etcd process has sent after a revision, so a read that began back then is recent enough.
  */
 export async function compareWithEnd(
   end: StoredEnd,

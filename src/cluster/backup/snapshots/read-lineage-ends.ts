@@ -57,9 +57,8 @@ async function newlyOutlived(
       ),
     );
     const checked = await withLaterChanges(objects, [...near], { signal });
-    names.push(
-      ...branchesGivenUp([...checked, ...entries.filter((one) => !near.has(one))], chosen),
-    );
+    const all = [...checked, ...entries.filter((entry) => !near.has(entry))];
+    for (const name of branchesGivenUp(all, chosen)) names.push(name);
   }
   if (names.length === 0) return [];
   const { members } = await endpoint.memberList({ signal });
@@ -67,7 +66,7 @@ async function newlyOutlived(
   const ends: LineageEnd[] = [];
   for (const snapshots of names.map((name) => byLineage.get(name) ?? [])) {
     if (needSameMachines({ members, gossipLabel }, snapshots[0]?.record))
-      ends.push(...(await endOf(objects, snapshots, { signal })));
+      for (const end of await endOf(objects, snapshots, { signal })) ends.push(end);
   }
   // Only quorum after the listings shows that this cluster ran later.
   await endpoint.linearizableRead({ signal });

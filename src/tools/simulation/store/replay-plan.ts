@@ -7,7 +7,7 @@ import type { Keyspace } from '../etcd/keyspace.ts';
 import { applyChanges } from './apply-changes.ts';
 import { digestsOf } from './simulated-scan.ts';
 
-/** Replays the changes of a plan on its snapshot, and verifies the keys like a real restore (S35). */
+/** Replays a plan's changes on its snapshot, and verifies the keys like a real restore (S35). */
 export async function replayPlan(
   plan: RestorePlan,
   base: Keyspace,
