@@ -85,7 +85,7 @@ export const verificationGuards: readonly Guard[] = [
     file: 'src/cluster/restore/digest-check.ts',
     find: "proof.digests === ''",
     without: 'digestAt(proof, revision) === null',
-    caughtBy: inFetchPlan('its digests are of other revisions'),
+    caughtBy: inFetchPlan('are of other revisions'),
   },
   {
     id: 'S35-verify-changed-seal',
@@ -95,7 +95,7 @@ export const verificationGuards: readonly Guard[] = [
     file: 'src/cluster/restore/digest-check.ts',
     find: 'if (isEnvironmentError(cause)) throw cause;',
     without: 'if (!isEnvironmentError(cause)) return null;',
-    caughtBy: inFetchPlan('its digests are damaged'),
+    caughtBy: inFetchPlan('are damaged'),
   },
   {
     id: 'S35-verify-forged-record',
