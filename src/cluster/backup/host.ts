@@ -56,8 +56,8 @@ export interface SnapshotManager {
     signal: AbortSignal,
     which: { readonly areLast: boolean; readonly owner?: LogOwner | undefined },
   ): Promise<StoredChanges | null>;
-  /** S35: tells whether a member's keys show a revert that the backup store has no snapshot of. */
-  hasOtherHistory(owner: LogOwner, signal: AbortSignal): Promise<boolean>;
+  /** S35: tells whether a member's keys show a revert. Null if it is too far behind to compare. */
+  hasOtherHistory(owner: LogOwner, signal: AbortSignal): Promise<boolean | null>;
   prune(lineage: string, signal: AbortSignal): Promise<PruneResult>;
   restoreTestStatus(lineage: string, signal: AbortSignal): Promise<RestoreTestStatus>;
   runRestoreTest(snapshotId: string, signal: AbortSignal): Promise<RestoreTestResult>;

@@ -251,7 +251,7 @@ export class StoreManager implements SnapshotManager {
     return compareWithStored(await this.open(), lineage, comparison);
   }
 
-  async hasOtherHistory({ lineage, endpoint }: LogOwner, signal: AbortSignal): Promise<boolean> {
+  async hasOtherHistory({ lineage, endpoint }: LogOwner, signal: AbortSignal) {
     const comparison = { endpoint, reader: this.#reader, clock: this.#deps.clock, signal };
     return contradictsStored(await this.open(), lineage, comparison);
   }

@@ -10,7 +10,13 @@ import { requireBackupStore } from '../backup/require-backup-store.ts';
 import type { DiskHost } from '../disk/host.ts';
 import type { NodeResources } from '../shared/resources.ts';
 import { firstSnapshotOf } from './first-snapshot.ts';
-import type { HasShutdownHost, ShutdownHost, SnapshotBase, StoppedData } from './host.ts';
+import type {
+  BackupEnd,
+  HasShutdownHost,
+  ShutdownHost,
+  SnapshotBase,
+  StoppedData,
+} from './host.ts';
 
 export type FinishingHost = HasShutdownHost &
   Pick<DiskHost, 'readIdentity'> & {
@@ -118,9 +124,10 @@ async function continueLog(
   const backup = requireBackupStore(resources.host);
   const owner = { lineage: request.lineage, endpoint: stoppedLogSource(data, host.history) };
   // S35: after a revert, the backup can have this revision and still lack these writes.
-  const isUndone = await within(comparisonTimeoutMs, finishing, (step) =>
+  const differs = await within(comparisonTimeoutMs, finishing, (step) =>
     backup.hasOtherHistory(owner, step.signal),
   ).catch(() => signal.throwIfAborted());
+  const isUndone = differs === null ? ranAloneBehind(data, end, resources) : differs;
   if (isUndone) {
     finishing.onStored(null);
     return { snapshotBase: { ...end.newest, isUndone } };
@@ -140,6 +147,12 @@ async function continueLog(
     (data.revision === end.revision && !end.isRestorable) ||
     (hasOtherChanges && (await host.needsSnapshotAfter(raftIndex)));
   return needsSnapshot ? { snapshotBase: end.newest } : { problem: null };
+}
+
+/** A sole member cannot lag. If it served from behind its backup, it was reverted. */
+function ranAloneBehind(data: StoppedData, end: BackupEnd, { etcd }: Resources): boolean {
+  const isAlone = data.memberIds.length === 1 && end.newest.record.members.length === 1;
+  return etcd !== null && isAlone && data.loggedRevision < end.revision;
 }
 
 async function readEnd(finishing: Finishing) {

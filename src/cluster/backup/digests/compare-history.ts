@@ -48,13 +48,14 @@ export async function compareWithStored(
 
 /**
  * Tells whether a member has other keys than its lineage stored. This needs no quorum: a member
- * that is behind the backup may only be lagging, so it is compared at its own revision.
+ * that is behind the backup may only be lagging, so it is compared at its own revision. Returns
+ * null if no digest is stored there.
  */
 export async function contradictsStored(
   view: StoreView,
   lineage: string,
   comparison: Comparison,
-): Promise<boolean> {
+): Promise<boolean | null> {
   const { endpoint, reader, signal } = comparison;
   const { end, records, logs, source } = await readLineage(view, lineage, signal);
   if (!end?.verified.digest || continuesRun(reader.runOf(endpoint), end.run)) return false;
@@ -64,7 +65,7 @@ export async function contradictsStored(
   const base = records.find((record) => record.revision < revision && logs.has(record.id));
   const log = base && buildChangeLog(base, logs.get(base.id) ?? [], view.keys);
   const stored = log && (await storedDigestAt(log, log, revision, source));
-  if (!stored) return false;
+  if (!stored) return null;
   const keys = await reader.read(endpoint, { from: revision, upTo: revision, signal });
   return stored !== (keys.at(revision) ?? stored);
 }

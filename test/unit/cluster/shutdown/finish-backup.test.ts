@@ -40,22 +40,30 @@ test.each([
   expect(await finished).toMatchObject({ revision: 120, ...result });
 });
 
-test('S35: a stop after a revert takes a snapshot, although the backup has a later revision', async () => {
+test.each([
+  { differs: true, memberIds: ['m1', 'm2'], etcd: {}, isSaved: true },
+  { differs: null, memberIds: ['m1'], etcd: {}, isSaved: true },
+  { differs: null, memberIds: ['m1', 'm2'], etcd: {}, isSaved: false },
+  { differs: null, memberIds: ['m1'], etcd: null, isSaved: false },
+])('S35: only a stop after a revert saves data that is behind the backup: %j', async (given) => {
+  const { differs, memberIds, etcd, isSaved } = given;
   const store = new BackupFixture();
   const members = [{ id: 'm1', name: 'n1', peerUrls: [], clientUrls: [], learner: false }];
   const { lineage } = store.snapshot(100, { members });
   const shutdown = {
-    readStoppedData: async () => ({ revision: 95, loggedRevision: 95, memberIds: ['m1'] }),
+    readStoppedData: async () => ({ revision: 95, loggedRevision: 95, memberIds }),
     open: async () => store.view,
     readBackupEnd,
     saveStoppedData: vi.fn(),
   };
-  const host = { shutdown, snapshots: { hasOtherHistory: async () => true } };
+  const host = { shutdown, snapshots: { hasOtherHistory: async () => differs } };
   const finished = await finishBackup(
-    { host, etcd: null, clock: systemClock } as never,
+    { host, etcd, clock: systemClock } as never,
     { lineage, endpoints: [] } as never,
     new AbortController().signal,
   );
-  expect(finished).toMatchObject({ storedRevision: 95 });
-  expect(shutdown.saveStoppedData.mock.calls[0]?.[0]).toMatchObject({ isUndone: true });
+  expect(finished).toMatchObject({ storedRevision: isSaved ? 95 : 100 });
+  expect(shutdown.saveStoppedData.mock.calls.map(([base]) => base.isUndone)).toEqual(
+    isSaved ? [true] : [],
+  );
 });
