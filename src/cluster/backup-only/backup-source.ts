@@ -17,7 +17,7 @@ import type { ConnectedSource, SourceReading } from '../../../machines/backup-on
 import type { NodeEffects } from '../../../machines/effects.ts';
 import type { ErrorInfo } from '../../../machines/facts.ts';
 import { votersOf } from '../../../machines/quorum.ts';
-import { EtcdError, plainErrorOf } from '../../adapters/etcd/client/etcd-error.ts';
+import { EtcdError, plainErrorOf, toEtcdError } from '../../adapters/etcd/client/etcd-error.ts';
 import {
   isFullError,
   isStoreOutage,
@@ -55,6 +55,7 @@ const uploadTimeoutMs = 30_000;
 const cleanUpTimeoutMs = 10_000;
 const pruneEveryMs = 60_000;
 const finishTimeoutMs = 45_000;
+const reconnectTimeoutMs = 3_000;
 const finalCheckTimeoutMs = 3_000;
 const stoppedUnverified =
   'Stopping before etcd was compared with the backup. The last writes stay unverified until e2d ' +
@@ -114,14 +115,14 @@ export class BackupSource {
     return this.#current;
   }
 
-  async connect(signal: AbortSignal): Promise<ConnectedSource> {
+  async connect(signal: AbortSignal, open = openSource): Promise<ConnectedSource> {
     const previous = this.#current;
     previous?.endpoint.close();
     // The cluster may be gone, so the changes that were received come first.
     await this.#uploadReceived(signal).catch(() => undefined);
     const cluster = await this.#knownCluster(signal);
     const known = { failedUrl: previous?.endpoint.url, foreign: this.#others.found, ...cluster };
-    const source = await openSource(this.#deps, known, signal);
+    const source = await open(this.#deps, known, signal);
     const { endpoint, status, reading } = source;
     try {
       const listing = await this.#listStore(signal);
@@ -265,8 +266,9 @@ export class BackupSource {
 
   async #storeLastWrites(signal: AbortSignal): Promise<void> {
     const { log, clock } = this.#deps;
-    const { endpoint } = this.#require();
     try {
+      if (this.#require().endpoint.lost.aborted) await this.connect(signal, openQuickly);
+      const { endpoint } = this.#require();
       await checkSource(endpoint, clock, signal);
       const revision = await this.#flush(signal);
       log.info(`The backup is complete up to revision ${revision}.`);
@@ -404,6 +406,15 @@ export class BackupSource {
     return this.#current;
   }
 }
+
+/** An etcd that is down must not hold up a stop. */
+const openQuickly: typeof openSource = (access, known, stop) =>
+  openSource(access, known, deadline(reconnectTimeoutMs, stop, access.timers)).catch(
+    (error: unknown) => {
+      stop.throwIfAborted();
+      throw toEtcdError(error);
+    },
+  );
 
 function evidenceOf({ lineage, status }: Current): LineageEvidence {
   const { clusterId } = status;

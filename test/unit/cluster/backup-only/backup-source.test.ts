@@ -3,6 +3,7 @@ import type { LineageEvidence } from '../../../../machines/backup-only/continuit
 import type { PinnedEndpoint } from '../../../../src/adapters/etcd/client/pinned-endpoint.ts';
 import { storeError } from '../../../../src/adapters/object-stores/store-error.ts';
 import { systemClock as clock } from '../../../../src/base/clock/clock.ts';
+import { rejectOnAbort } from '../../../../src/base/clock/reject-on-abort.ts';
 import type { HistoryVerdict } from '../../../../src/cluster/backup/digests/compare-history.ts';
 import type { SnapshotRequest } from '../../../../src/cluster/backup/host.ts';
 import type { StoreManager } from '../../../../src/cluster/backup/manager.ts';
@@ -21,15 +22,17 @@ function sourceOf(clusterId: string, up = 'a') {
     if (outage.isOn) throw storeError('unreachable', { place: 's3://b', doing: 'list' });
     return store.view;
   };
-  const dial = async (url: string) =>
-    ({
-      url,
-      lost: signal,
-      checkAccess: async () => (url === up ? null : expect.unreachable('refused')),
-      memberList: async () => ({ members: [] }),
-      status: async () => status('a', { clusterId, revision: 10 }),
-      close: () => undefined,
-    }) as unknown as PinnedEndpoint;
+  const dial = vi.fn(
+    async (url: string) =>
+      ({
+        url,
+        lost: signal,
+        checkAccess: async () => (url === up ? null : expect.unreachable('refused')),
+        memberList: async () => ({ members: [] }),
+        status: async () => status('a', { clusterId, revision: 10 }),
+        close: () => undefined,
+      }) as unknown as PinnedEndpoint,
+  );
   const storeReceived = async () => {
     if (outage.isFull) throw storeError('full', { place: 's3://b', doing: 'write' });
   };
@@ -55,6 +58,7 @@ function sourceOf(clusterId: string, up = 'a') {
   return {
     store,
     outage,
+    dial,
     prune,
     flush,
     compare,
@@ -104,6 +108,34 @@ test('S26: a handover replaces the resume point', async () => {
   await source.finish(signal);
   expect(store.objects.keys.join()).toContain('handover');
   expect(disk.point).toBeNull();
+});
+
+describe('S30: a planned stop without a connection', () => {
+  async function disconnected() {
+    const parts = sourceOf('c1');
+    const lineage = await parts.connect();
+    parts.store.snapshot(10, { lineage, external });
+    Object.assign(parts.source.current?.endpoint ?? {}, { lost: AbortSignal.abort() });
+    return { ...parts, lineage };
+  }
+
+  test('connects again, and stores the last writes', async () => {
+    const { source, flush, lineage } = await disconnected();
+    await source.finish(signal);
+    expect(flush.mock.lastCall?.[0].lineage).toBe(lineage);
+    expect(flush.mock.lastCall?.[0]).toHaveProperty('endpoint.lost.aborted', false);
+  });
+
+  test('soon gives up on an etcd that does not answer', async () => {
+    const { source, dial, store, logged } = await disconnected();
+    const checkAccess = (bounds: { signal: AbortSignal }) => rejectOnAbort(bounds.signal);
+    dial.mockResolvedValue({ ...(await dial('a')), checkAccess } as unknown as PinnedEndpoint);
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    await Promise.all([source.finish(signal), vi.advanceTimersByTimeAsync(3_000)]);
+    expect(logged).toContainEqual(expect.stringContaining('Cannot read the last writes'));
+    expect(store.objects.keys.join()).toContain('handover');
+  });
 });
 
 describe('S35: while a new connection is compared with its lineage', () => {
