@@ -356,6 +356,11 @@ function discardsLiveData(order: OperatorRestoreRequest | null): boolean {
   return order?.kind === 'goBack' || order?.kind === 'rebuild';
 }
 
+/** S35: the chart counts the backup store as unreadable after any failed restore, even this one. */
+export function hasFailedVerification({ fault, storeSentence }: NodeContext): boolean {
+  return fault?.code === 'E2D_SNAPSHOT_DIGEST' && storeSentence === fault.message;
+}
+
 /**
  * Reports when the backup store becomes unreadable, and when it works again. Each failed snapshot
  * has its own log line.
@@ -377,7 +382,8 @@ function backupStoreEvents(): (step: Step) => readonly LogEvent[] {
     const isRead = wasUnreadable && !['unreadable', 'unread', 'none'].includes(store);
     failures = backup.failures;
     isOutageReported &&= !isRead;
-    wasUnreadable = store === 'unreadable' || (wasUnreadable && !isRead);
+    wasUnreadable =
+      (store === 'unreadable' && !hasFailedVerification(context)) || (wasUnreadable && !isRead);
     if (!isTaken && !isRead) return [];
     const message = isTaken ? 'snapshots are working again' : 'the backup store is readable again';
     return [{ level: 'warn', news: 'store.back', sentence: message }];

@@ -15,7 +15,7 @@ import type { Log } from '../../base/log/create-log.ts';
 import { failedPart } from '../../cluster/backup-only/failed-part.ts';
 import type { DriverEntry } from '../../cluster/shared/effects.ts';
 import type { LogEvent } from '../../cluster/shared/log-events.ts';
-import { clusterEventReporter } from './cluster-events.ts';
+import { clusterEventReporter, hasFailedVerification } from './cluster-events.ts';
 import { serviceEvents } from './service-events.ts';
 import { stuck } from './waiting-for.ts';
 
@@ -28,6 +28,7 @@ export function logSteps(
 ): (entry: DriverEntry) => void {
   let state = '';
   let decision = '';
+  let decided: NodeContext['decision'] = null;
   let lastCapMessage = '';
   const [clusterEventsOf, serviceEventsOf] = [clusterEventReporter(), serviceEvents()];
   const isNewFailure = repeatedFailureFilter();
@@ -38,7 +39,7 @@ export function logSteps(
     const { context, value } = snapshot;
     for (const { name } of context.observation?.members ?? []) members.add(name);
     const format = (text: string) => asSentence(text, [...namesIn(context), ...members]);
-    const decided = context.decision;
+    decided = isAwaitingRetry(context) ? decided : context.decision;
     const description = decided === null ? '' : `${decided.kind} ${decided.rule} ${decided.reason}`;
     // A refusal is logged only once, as the error that the node exits with.
     if (decided !== null && decided.kind !== 'refuse' && description !== decision) {
@@ -249,4 +250,10 @@ function describeMembers(members: readonly Member[]): string {
       .toSorted()
       .join(', ');
   return `Voters: ${names(false)}. Learners: ${names(true) || 'none'}.`;
+}
+
+/** The failed restore has its own log line, with the right remedy. */
+function isAwaitingRetry(context: NodeContext): boolean {
+  const { decision } = context;
+  return decision?.kind === 'wait' && decision.rule === 'S1' && hasFailedVerification(context);
 }

@@ -199,3 +199,19 @@ test('S14: logs that etcd is restarted without the restart lock when there is no
     ),
   );
 });
+
+test('S35: a restore that keeps failing verification is not logged as an outage', () => {
+  const { lines, note } = captureLog();
+  const run = new ChartRun(settings('a', { requiredSize: 1 }));
+  const alone = identity('a', { requiredSize: 1 });
+  const reading = { fact: 'snapshot', sentence: 'the store holds a snapshot' } as const;
+  const silent = { type: 'cluster.surveyed', atMs: 0, answer: { kind: 'silent' } } as const;
+  note(run.done('prepare', prepared({ identity: alone, store: 'snapshot' })).send(silent));
+  lines.length = 0;
+  for (let attempt = 0; attempt < 2; attempt += 1) {
+    note(run.fails('chooseSnapshot', 'E2D_SNAPSHOT_DIGEST'));
+    note(run.elapse('restoreRetry').send(silent));
+    note(run.send({ type: 'store.read', atMs: 0, reading }));
+  }
+  expect(lines).toEqual([expect.stringContaining('chooseSnapshot failed')]);
+});
