@@ -1,7 +1,14 @@
 import { defectOf } from './defects.ts';
 import { currentLineage } from './lineages.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
-import { type E2dEntry, isE2dEntry, isRollbackBetween, takenAtMs } from './snapshot-order.ts';
+import {
+  type E2dEntry,
+  isE2dEntry,
+  isRollbackBetween,
+  latestHistory,
+  snapshotsByLineage,
+  takenAtMs,
+} from './snapshot-order.ts';
 
 /** A cluster continued from an older state, because its disks were reverted to an older copy. */
 export interface RollBack {
@@ -24,10 +31,47 @@ export function rollBacksIn(newestFirst: readonly E2dEntry[]): readonly RollBack
   });
 }
 
+export const undoneHistoryWarning =
+  'This restore point is of a history that a revert undid. The restore discards all writes since ' +
+  'that revert, whatever their revision.';
+
+/** S35: tells whether a snapshot's lineage was rolled back after it. */
+export function isOfUndoneHistory(
+  entry: SnapshotEntry,
+  entries: readonly SnapshotEntry[],
+): boolean {
+  if (entry.kind !== 'e2d') return false;
+  const oldest = latestHistory(snapshotsByLineage(entries).get(entry.record.lineage) ?? []).at(-1);
+  return entry.record.ordinal < (oldest?.record.ordinal ?? 0);
+}
+
+export function undoneHistoryWarnings(
+  entry: SnapshotEntry,
+  entries: readonly SnapshotEntry[],
+): readonly string[] {
+  return isOfUndoneHistory(entry, entries) ? [undoneHistoryWarning] : [];
+}
+
+/** Returns a lineage and its ancestors, back to the last restore whose data an operator chose. */
+export function lineagesSinceChoice(
+  entries: readonly SnapshotEntry[],
+  lineage: string,
+): readonly string[] {
+  const byLineage = snapshotsByLineage(entries);
+  const found = new Set([lineage]);
+  for (const name of found) {
+    const parent = byLineage.get(name)?.[0]?.record.parent;
+    if (parent?.lineage && !(parent.replaces || parent.leftBehind || parent.isByHand))
+      found.add(parent.lineage);
+  }
+  return [...found];
+}
+
 /**
  * Returns the latest rollback of a running cluster, or of the one it was restored from, if it is
  * recent enough to warn about. Only the operator knows whether it was intended. If all disks are
- * lost, the history after the rollback is the one that gets restored.
+ * lost, the history after the rollback is the one that gets restored. An operator's restore
+ * settles all earlier rollbacks.
  */
 export function recentRollBack(
   entries: readonly SnapshotEntry[],
@@ -38,7 +82,10 @@ export function recentRollBack(
   const intact = current.order
     .map(({ entry }) => entry)
     .filter((entry) => defectOf(entry) === null);
-  const [latest] = rollBacksIn(intact.filter(isE2dEntry));
+  const unsettled = lineagesSinceChoice(entries, lineage);
+  const latest = rollBacksIn(intact.filter(isE2dEntry)).find(({ since }) =>
+    unsettled.includes(since.record.lineage),
+  );
   return latest !== undefined && nowMs - takenAtMs(latest.since) <= rollbackWarningMs
     ? latest
     : null;

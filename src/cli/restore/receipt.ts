@@ -1,3 +1,4 @@
+import { undoneHistoryWarning } from '../../../machines/backup/rollbacks.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
 import { describeVerification } from '../../cluster/restore/describe-verification.ts';
 import type { RestoreReceipt } from '../../cluster/restore/receipt.ts';
@@ -10,10 +11,12 @@ export function renderReceipt(receipt: RestoreReceipt, path: string): string {
     source.revision === null
       ? source.name
       : `all writes up to revision ${source.revision} (source: ${source.name})`;
+  // Both histories use the same revision numbers, so a range would understate the loss.
+  const isUndone = receipt.warnings?.includes(undoneHistoryWarning);
   const rows: readonly Row[] = [
-    ['kept', kept],
+    ['kept', isUndone ? `${kept}, of the history that a revert undid` : kept],
     ['digest', describeVerification(receipt.verifiedRevision ?? null, source.revision)],
-    ['discarded', describeDiscarded(receipt)],
+    ['discarded', isUndone ? 'all writes since that revert' : describeDiscarded(receipt)],
     ...describeSafetySnapshot(receipt).map((line): Row => ['', line]),
     ...undoRows(receipt),
     ['old lineage', before.lineage ?? 'unknown'],

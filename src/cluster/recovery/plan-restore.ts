@@ -1,6 +1,7 @@
 import { lineagesAlongside, otherClustersOf } from '../../../machines/backup/copies.ts';
 import { currentLineage } from '../../../machines/backup/lineages.ts';
 import type { RestoreRequest } from '../../../machines/backup/planner/types.ts';
+import { undoneHistoryWarnings } from '../../../machines/backup/rollbacks.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import {
   type E2dEntry,
@@ -108,7 +109,7 @@ export async function findRestoreTarget(
     isOfPast: isAncestorSnapshot(entry, entries, lineage),
     undoesRestore: wasReplaced(entry, entries, lineage),
     latest: latestLineage(report.cluster, entries).lineage,
-    warnings: [...plan.warnings, ...laterChanges],
+    warnings: [...plan.warnings, ...undoneHistoryWarnings(entry, entries), ...laterChanges],
     ...changes,
   };
 }

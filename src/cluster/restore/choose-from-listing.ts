@@ -7,6 +7,7 @@ import type {
   RestorePoint,
   RestoreRequest,
 } from '../../../machines/backup/planner/types.ts';
+import { undoneHistoryWarnings } from '../../../machines/backup/rollbacks.ts';
 import { parseRestorePointName } from '../../../machines/backup/snapshot-id.ts';
 import { discardedByRestore, jumpsBeyond } from '../../../machines/backup/stored-lineage.ts';
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
@@ -137,7 +138,8 @@ async function chooseAndVerify(
           }),
           ...jumpsBeyond(seenRevisions, verified.choice),
         };
-        return { choice, passedOver: [...plan.warnings, ...verified.passedOver] };
+        const undone = undoneHistoryWarnings(plan.entry, entries);
+        return { choice, passedOver: [...plan.warnings, ...undone, ...verified.passedOver] };
       },
     );
   } catch (error) {

@@ -4,6 +4,7 @@ import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { WriteTimeRange } from '../../../machines/backup/change-log-segments.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
+import { undoneHistoryWarnings } from '../../../machines/backup/rollbacks.ts';
 import type { PinnedSnapshot } from '../../../machines/facts.ts';
 import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
 import { readDatabaseEnd } from '../../adapters/etcd/data-dir/database-end.ts';
@@ -94,7 +95,8 @@ export async function fetchRestoreSource(
     refuseNewerSnapshot(plan.entry, request.binaries);
     const binaries = async () => request.binaries;
     const fetched = await fetchPlan(plan, { ...scratch, snapshots, backup, binaries });
-    const warnings = [...plan.warnings, ...fetched.warnings];
+    const undone = undoneHistoryWarnings(plan.entry, backup.listing.entries);
+    const warnings = [...plan.warnings, ...undone, ...fetched.warnings];
     return {
       source: { ...source, plan },
       sha256: fetched.sha256,

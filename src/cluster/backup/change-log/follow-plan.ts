@@ -4,6 +4,7 @@ import type {
   RestorePoint,
   RestoreRequest,
 } from '../../../../machines/backup/planner/types.ts';
+import { isOfUndoneHistory } from '../../../../machines/backup/rollbacks.ts';
 import { largest } from '../../../../machines/largest.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import { isEnvironmentError } from '../../../base/errors/environment-error.ts';
@@ -76,7 +77,7 @@ export async function runWithPlan<T>(
   let failure: E2dError | undefined;
   for (;;) {
     const plan = await backup.plan(query.request, { ...seeker, unusable, brokenSegments });
-    if (plan.kind === 'refusal') throw finalError(plan, query, failure);
+    if (plan.kind === 'refusal') throw finalError(plan, query, failure, backup);
     await refuseDoubtfulEnd(plan, backup, query);
     try {
       return await work(plan);
@@ -126,13 +127,20 @@ async function refuseDoubtfulEnd(plan: RestorePlan, backup: BackupReader, query:
  * S28: a listing does not show damage inside a segment, so only this error can tell the operator
  * which point to restore instead. A failed replay already names its own revision.
  */
-function finalError(refusal: Refusal, query: Query, failure: E2dError | undefined): E2dError {
+function finalError(
+  refusal: Refusal,
+  query: Query,
+  failure: E2dError | undefined,
+  backup: BackupReader,
+): E2dError {
   if (failure instanceof DigestError) {
     const { finding, restorePoints } = failure;
     const earlier = refusal.nearest.find(
       ({ revision }) => revision <= (finding.plan.revision ?? 0),
     );
-    return new DigestError(finding, restorePoints[0] ?? (earlier && nameOfPoint(earlier)));
+    if (restorePoints.length > 0 || earlier === undefined) return failure;
+    const isUndone = isOfUndoneHistory(earlier.entry, backup.listing.entries);
+    return new DigestError(finding, nameOfPoint(earlier), isUndone);
   }
   if (!(failure instanceof BrokenChangeLogError)) return refusalToError(refusal, query, failure);
   if (!(failure instanceof DamagedSegmentError) || refusal.nearest.length === 0) return failure;

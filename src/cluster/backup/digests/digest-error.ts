@@ -17,11 +17,14 @@ interface Finding {
 export class DigestError extends E2dError {
   readonly finding: Finding;
 
-  /** `point` is the restore point to offer instead. */
-  constructor(finding: Finding, point = lastGoodPointOf(finding)) {
+  /** `point` is the restore point to offer instead. `isUndone` if a revert undid its history. */
+  constructor(finding: Finding, point = lastGoodPointOf(finding), isUndone = false) {
     const name = nameOfPlan(finding.plan);
+    const offer = isUndone
+      ? `The nearest point is of a history that a revert undid. To accept the loss of all writes since that revert, use ${point} instead. `
+      : `To accept the loss of all later writes, use ${point} instead. `;
     const instead =
-      point === null ? 'To find an earlier point, run "e2d snapshot list --ranges". ' : `To accept the loss of all later writes, use ${point} instead. `;
+      point === null ? 'To find an earlier point, run "e2d snapshot list --ranges". ' : offer;
     super(`The data of ${name} failed verification: ${finding.what} (S35).`, {
       code: 'E2D_SNAPSHOT_DIGEST',
       remedy:

@@ -2,6 +2,7 @@ import { outlivedLineages } from '../../../../machines/backup/lineage-ends.ts';
 import { lastLineages, replacementOf } from '../../../../machines/backup/lineages.ts';
 import { mayHaveUndone, needSameMachines } from '../../../../machines/backup/owners.ts';
 import {
+  lineagesSinceChoice,
   type RollBack,
   recentRollBack,
   rollbackWarningMs,
@@ -21,16 +22,26 @@ export function rollbackWarnings(
   { lineage, nowMs }: { readonly lineage: string; readonly nowMs: number },
 ): readonly (string | null)[] {
   const byLineage = snapshotsByLineage(entries);
-  const own = byLineage.get(lineage) ?? [];
+  const outlived = outlivedLineages(byLineage);
+  // An automatic restore inherits the restores that a rollback of its ancestors undid.
+  const unsettled = lineagesSinceChoice(entries, lineage);
+  const own = unsettled.flatMap((name) => byLineage.get(name) ?? []);
+  const inherited = unsettled
+    .slice(1)
+    .flatMap((name) => laterBranchesOf(entries, name))
+    .filter((name) => outlived.has(name) && !unsettled.includes(name));
   const rollBack = recentRollBack(entries, { lineage, nowMs });
   // Each restore raises the revision, so the lineage with the highest one came last.
-  const later = laterBranchesOf(entries, lineage)
-    .flatMap((name) => byLineage.get(name)?.[0] ?? [])
-    .sort((a, b) => b.record.revision - a.record.revision);
+  const newestOf = (names: readonly string[]) =>
+    names
+      .flatMap((name) => byLineage.get(name)?.[0] ?? [])
+      .sort((a, b) => b.record.revision - a.record.revision);
+  const branches = newestOf(laterBranchesOf(entries, lineage));
+  const mayBeUndone = branches.some((one) => mayHaveUndone(byLineage.get(lineage) ?? [], [one]));
+  const successor = mayBeUndone ? null : successorWarning(replacementOf(entries, lineage), lineage);
+  const later = mayBeUndone ? branches : newestOf(inherited);
   const [last] = later;
-  if (last === undefined || !later.some((one) => mayHaveUndone(own, [one])))
-    return [successorWarning(replacementOf(entries, lineage), lineage), rollBackWarning(rollBack)];
-  const outlived = outlivedLineages(byLineage);
+  if (last === undefined) return [successor, rollBackWarning(rollBack)];
   const open = later.find(({ record }) => lastLineages(entries).includes(record.lineage));
   if (open !== undefined || !outlived.has(last.record.lineage))
     return [forkWarning(open ?? last, own[0])];
@@ -39,6 +50,7 @@ export function rollbackWarnings(
   const since = own.findLast(knowsLast);
   const isRecent = since !== undefined && nowMs - takenAtMs(since) <= rollbackWarningMs;
   return [
+    successor,
     isRecent ? undoneRestoreWarning(last) : null,
     rollBack && knowsLast(rollBack.abandoned) ? rollBackWarning(rollBack) : null,
   ];

@@ -185,3 +185,12 @@ test('S35: a forged verified record is refused', async () => {
   addVerifiedRecord(record, 'forged');
   await expect(restore()).rejects.toMatchObject({ code, restorePoints: [`${record.id}@15`] });
 });
+
+test('S35: the offer of a point says that a revert undid its history', async () => {
+  const undone = snapshotAt(10);
+  store.snapshot(12, { ordinal: 1, digests: 'damaged' });
+  await expect(restore()).rejects.toMatchObject({
+    code,
+    remedy: expect.stringContaining(`all writes since that revert, use ${undone.id}`),
+  });
+});

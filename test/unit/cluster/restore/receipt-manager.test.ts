@@ -2,6 +2,7 @@ import { mkdir, mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { undoneHistoryWarning } from '../../../../machines/backup/rollbacks.ts';
 import type { PinnedSnapshot } from '../../../../machines/facts.ts';
 import { renderReceipt } from '../../../../src/cli/restore/receipt.ts';
 import { receiptPath, writeReceipt } from '../../../../src/cluster/restore/receipt.ts';
@@ -154,4 +155,14 @@ test('an unwritable receipt is not fatal, and a lineage name cannot escape the d
   expect(problems).toEqual([expect.stringContaining('Cannot write the restore receipt')]);
   await manager.conclude(record, { clusterId: 'c1', revision: 9 });
   expect(receiptPath('/state', '../../x')).toBe('/state/receipts/.._.._x.json');
+});
+
+test('S35: the receipt for an undone history gives up all writes since the revert', async () => {
+  manager.expect({ from: 801, to: 880 });
+  manager.warn([undoneHistoryWarning]);
+  await manager.begin({ ...installed(), verifiedRevision: 800 });
+  const { receipt, path } = (await manager.read('l1')) ?? expect.unreachable();
+  const text = renderReceipt(receipt, path);
+  expect(text).toMatch(/kept .*revision 800.*of the history that a revert undid/);
+  expect(text).toMatch(/discarded +all writes since that revert/);
 });

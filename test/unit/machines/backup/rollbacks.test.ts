@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { planRetention } from '../../../../machines/backup/retention.ts';
-import { recentRollBack } from '../../../../machines/backup/rollbacks.ts';
+import { isOfUndoneHistory, recentRollBack } from '../../../../machines/backup/rollbacks.ts';
 import {
   ordinalAfter,
   type StoredLineageState,
@@ -29,6 +29,26 @@ test('reports a rollback, with the last snapshot before it, for a week', () => {
 test('still reports the rollback after a later restore', () => {
   const entries = [abandoned, first, latest, restored];
   expect(recentRollBack(entries, { ...oak, lineage: 'fir' })).toMatchObject({ abandoned });
+});
+
+test.each([{ replaces: 'oak' }, { leftBehind: 'a1b2c3' }, { isByHand: true as const }])(
+  'reports no rollback from before the restore of an operator: %o',
+  (how) => {
+    const chosen = buildEntry({
+      takenAtMs: NOW_MS,
+      revision: 700,
+      lineage: 'fir',
+      parent: { ...parent, ...how },
+    });
+    expect(
+      recentRollBack([abandoned, first, latest, chosen], { ...oak, lineage: 'fir' }),
+    ).toBeNull();
+  },
+);
+
+test('S35: only the snapshots before a rollback are of an undone history', () => {
+  const entries = [abandoned, first, latest, restored];
+  expect(entries.filter((one) => isOfUndoneHistory(one, entries))).toEqual([abandoned]);
 });
 
 test('a cluster that diverges from its stored changes also starts a new history', () => {

@@ -158,6 +158,19 @@ describe.each([
     expect(await store.restored()).toBe('yew@300');
   });
 
+  test('status names the undone lineage until an operator restores', async () => {
+    const { store, elm } = await restoredOnce(how);
+    const warningsOf = async (lineage: string, nowMs = second(400)) =>
+      rollbackWarnings((await store.list()).entries, { lineage, nowMs }).filter(Boolean);
+    const yew = await store.take('yew', 300, { parent: parentAt(await store.revert()) });
+    expect(await warningsOf('yew')).toEqual([
+      expect.stringMatching(`created lineage elm.*"e2d restore ${elm.id}@latest"`),
+    ]);
+    expect(await warningsOf('yew', second(8 * 86_400))).toEqual([]);
+    await store.take('ash', 400, { parent: { ...parentAt(yew), replaces: 'yew' } });
+    expect(await warningsOf('ash')).toEqual([]);
+  });
+
   test('status and the list name the rollback, and no copy', async () => {
     const { store, elm } = await restoredOnce(how);
     await store.alive('oak', 'elm');
