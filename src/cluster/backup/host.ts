@@ -56,7 +56,7 @@ export interface SnapshotManager {
     signal: AbortSignal,
     which: { readonly areLast: boolean; readonly owner?: LogOwner | undefined },
   ): Promise<StoredChanges | null>;
-  /** S35: tells whether a member's keys show a revert. Null if it is too far behind to compare. */
+  /** S35: tells whether a member's keys show a revert. Null if no digest can be compared. */
   hasOtherHistory(owner: LogOwner, signal: AbortSignal): Promise<boolean | null>;
   prune(lineage: string, signal: AbortSignal): Promise<PruneResult>;
   restoreTestStatus(lineage: string, signal: AbortSignal): Promise<RestoreTestStatus>;

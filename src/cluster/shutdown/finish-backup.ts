@@ -5,7 +5,7 @@ import { deadline } from '../../base/clock/deadline.ts';
 import { rejectOnAbort } from '../../base/clock/reject-on-abort.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
 import { stoppedLogSource } from '../backup/change-log/log-source.ts';
-import type { SnapshotManager } from '../backup/host.ts';
+import type { SnapshotHost, SnapshotManager } from '../backup/host.ts';
 import { requireBackupStore } from '../backup/require-backup-store.ts';
 import type { DiskHost } from '../disk/host.ts';
 import type { NodeResources } from '../shared/resources.ts';
@@ -19,6 +19,7 @@ import type {
 } from './host.ts';
 
 export type FinishingHost = HasShutdownHost &
+  Pick<SnapshotHost, 'runs'> &
   Pick<DiskHost, 'readIdentity'> & {
     readonly snapshots: Pick<SnapshotManager, 'storeChanges' | 'hasOtherHistory'> | null;
   };
@@ -126,10 +127,14 @@ async function continueLog(
   // S35: after a revert, the backup can have this revision and still lack these writes.
   const differs = await within(comparisonTimeoutMs, finishing, (step) =>
     backup.hasOtherHistory(owner, step.signal),
-  ).catch(() => signal.throwIfAborted());
-  const isUndone = differs === null ? ranAloneBehind(data, end, resources) : differs;
+  ).catch(() => null);
+  signal.throwIfAborted();
+  const isUndone = differs ?? ranAloneBehind(data, end, resources);
   if (isUndone) {
     finishing.onStored(null);
+    // Without quorum, this member may be the only one that still has an undone history.
+    if (data.memberIds.length > 1 && !resources.host.runs?.hadQuorum)
+      return { problem: 'Its data differs from the backup, and it has not had quorum (S35).' };
     return { snapshotBase: { ...end.newest, isUndone } };
   }
   // S35: changes that were stored during the read of the digests may only need to be verified.

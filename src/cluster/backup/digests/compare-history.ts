@@ -58,7 +58,8 @@ export async function contradictsStored(
 ): Promise<boolean | null> {
   const { endpoint, reader, signal } = comparison;
   const { end, records, logs, source } = await readLineage(view, lineage, signal);
-  if (!end?.verified.digest || continuesRun(reader.runOf(endpoint), end.run)) return false;
+  if (!end?.verified.digest) return null;
+  if (continuesRun(reader.runOf(endpoint), end.run)) return false;
   const { revision } = await endpoint.status({ signal });
   if (revision >= end.point.revision)
     return (await compareWithEnd(end, comparison)).verdict === 'different';

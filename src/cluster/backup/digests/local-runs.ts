@@ -28,6 +28,8 @@ export class LocalRuns {
   readonly #newId: () => string;
   #run: CurrentRun | null = null;
   #probe: NodeContext['probe'] = null;
+  /** True once a probe has found quorum since the latest etcd process began. */
+  hadQuorum = false;
 
   /** `newId` returns eight random hexadecimal digits. */
   constructor(clientUrl: string, newId: () => string) {
@@ -37,6 +39,7 @@ export class LocalRuns {
 
   /** Call this before a launched or adopted etcd can answer a request. */
   begin(): void {
+    this.hadQuorum = false;
     this.#run = { id: this.#newId(), witnessed: new Set(), heard: [], confirmed: [] };
   }
 
@@ -52,6 +55,7 @@ export class LocalRuns {
     const run = this.#run;
     const isNewProbe = probe !== this.#probe;
     this.#probe = probe;
+    if (isNewProbe && probe?.linearizable === 'ok') this.hadQuorum = true;
     if (run === null || own.lineage === null) return null;
     if (own.status !== 'running' || probe?.linearizable !== 'ok') return null;
     const heard: string[] = [];

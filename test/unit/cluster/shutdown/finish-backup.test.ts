@@ -41,12 +41,13 @@ test.each([
 });
 
 test.each([
-  { differs: true, memberIds: ['m1', 'm2'], etcd: {}, isSaved: true },
+  { differs: true, memberIds: ['m1', 'm2'], etcd: {}, hadQuorum: true, isSaved: true },
+  { differs: true, memberIds: ['m1', 'm2'], etcd: {}, hadQuorum: false, isSaved: false },
   { differs: null, memberIds: ['m1'], etcd: {}, isSaved: true },
   { differs: null, memberIds: ['m1', 'm2'], etcd: {}, isSaved: false },
   { differs: null, memberIds: ['m1'], etcd: null, isSaved: false },
 ])('S35: only a stop after a revert saves data that is behind the backup: %j', async (given) => {
-  const { differs, memberIds, etcd, isSaved } = given;
+  const { differs, memberIds, etcd, hadQuorum, isSaved } = given;
   const store = new BackupFixture();
   const members = [{ id: 'm1', name: 'n1', peerUrls: [], clientUrls: [], learner: false }];
   const { lineage } = store.snapshot(100, { members });
@@ -56,13 +57,18 @@ test.each([
     readBackupEnd,
     saveStoppedData: vi.fn(),
   };
-  const host = { shutdown, snapshots: { hasOtherHistory: async () => differs } };
+  const host = {
+    shutdown,
+    runs: { hadQuorum },
+    snapshots: { hasOtherHistory: async () => differs },
+  };
   const finished = await finishBackup(
     { host, etcd, clock: systemClock } as never,
     { lineage, endpoints: [] } as never,
     new AbortController().signal,
   );
-  expect(finished).toMatchObject({ storedRevision: isSaved ? 95 : 100 });
+  const unchanged = differs ? null : 100;
+  expect(finished).toMatchObject({ storedRevision: isSaved ? 95 : unchanged });
   expect(shutdown.saveStoppedData.mock.calls.map(([base]) => base.isUndone)).toEqual(
     isSaved ? [true] : [],
   );
