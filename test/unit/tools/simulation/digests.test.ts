@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { longestFinishMs } from '../../../../src/cluster/shutdown/finish-backup.ts';
 import { changeLogWritersIn } from '../../../../src/tools/simulation/change-faults.ts';
 import { storedUpTo } from '../../../../src/tools/simulation/checkers/backup-lifetime.ts';
 import { canRestore } from '../../../../src/tools/simulation/checkers/liveness.ts';
@@ -70,6 +71,8 @@ test('a planned stop during the read stores every write', async () => {
   await reboot();
   await put({ later: '1' }, 100);
   strike('operator-stop');
+  // The stop also tries to verify the stopped database, until its deadline.
+  await run.pass(longestFinishMs);
   await until(() => status() === null);
   const { clusterId = '', revision } = run.world.acknowledged.at(-1) ?? {};
   expect(storedUpTo(storeOf(run.world), clusterId)).toBe(Number(revision));
