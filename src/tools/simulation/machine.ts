@@ -130,6 +130,8 @@ export interface StoreProcess extends Omit<E2dProcess, 'machine'> {
   readonly machine: Pick<Machine, 'address' | 'random' | 'knownStore'> & {
     readonly identity: Pick<Identity, 'lineage'> | null;
     readonly disk: Pick<EtcdDisk, 'full'>;
-    readonly world: Pick<SharedWorld, 'time' | 'scanMs'>;
+    readonly world: Pick<SharedWorld, 'time' | 'scanMs'> & {
+      readonly etcdPids?: readonly number[];
+    };
   };
 }

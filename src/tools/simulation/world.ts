@@ -151,6 +151,10 @@ export class World implements SharedWorld {
     this.addMachines();
   }
 
+  get etcdPids(): readonly number[] {
+    return this.machines.flatMap(({ etcd }) => (etcd?.isRunning ? etcd.pid : []));
+  }
+
   get workload(): Workload {
     return this.#settings.workload ?? 'unique';
   }

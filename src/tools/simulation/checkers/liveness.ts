@@ -251,7 +251,11 @@ export function canRestore(world: World, copies: readonly ClusterId[] = []): boo
 function endsUnproved(store: SimulatedStore): boolean {
   const [lastKey = ''] =
     [...store.objects].findLast(([, { kind }]) => kind === 'segment' || kind === 'record') ?? [];
-  return unprovedSegments(store).has(lastKey);
+  const unproved = unprovedSegments(store);
+  const before = store.segments.findLast(([key]) => !unproved.has(key))?.[1].etcdPids ?? [];
+  // An etcd process that ran throughout rules out a revert.
+  const hasSurvivor = store.segments.at(-1)?.[1].etcdPids?.some((pid) => before.includes(pid));
+  return unproved.has(lastKey) && !hasSurvivor;
 }
 
 /**

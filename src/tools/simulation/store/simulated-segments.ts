@@ -53,6 +53,7 @@ export class SimulatedSegments implements SegmentFiles {
           changes,
           proof,
           closedAtMs,
+          etcdPids: world.etcdPids,
           isCut: false,
         });
         const name = { first: from.revision + 1, last, before: from.mark, after, seenMs };

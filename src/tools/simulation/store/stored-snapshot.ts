@@ -29,6 +29,8 @@ export interface StoredSegment {
   readonly proof?: Proof | undefined;
   /** When the segment was closed, in true time rather than by a machine's clock. */
   readonly closedAtMs: number;
+  /** The managed etcd processes that ran then. */
+  readonly etcdPids?: readonly number[] | undefined;
   /** True if a fault truncated the segment. */
   readonly isCut: boolean;
   /** Set if no cluster of this world made these changes. */

@@ -59,8 +59,6 @@ export class ExactPointsChecker implements BackupChecker {
   async #checkPoint(point: PointInTime, named: string | null, backup: BackupReader) {
     const plan = await backup.plan(point, requesterOf(named));
     if (plan.kind === 'refusal' || !isE2dEntry(plan.entry)) return;
-    // S35: an operator may ask for an unverified revision by its number, and is warned.
-    if (plan.isDoubtful && point.kind === 'revision') return;
     const { lineage } = plan.entry.record;
     const request = `${describePointInTime(point)}, planned in lineage ${lineage},`;
     const keyspace = await restore(plan, backup, this.#world).catch((error: unknown) => {
@@ -71,6 +69,8 @@ export class ExactPointsChecker implements BackupChecker {
     this.restoredCount += 1;
     const truth = this.#world.lineages.get(lineage);
     if (truth !== undefined && this.#hadThen(truth, point, keyspace)) return;
+    // S35: an operator may ask for an unverified revision by its number, and is warned of a revert.
+    if (plan.isDoubtful && point.kind === 'revision' && (truth?.clusters.size ?? 0) > 1) return;
     const result = `revision ${keyspace.revision}, whose keys the cluster did not have then`;
     this.#report('S26', `${request} restores ${result}`);
   }

@@ -49,7 +49,8 @@ export class OneHistoryChecker implements BackupChecker {
       const data = store.objects.get(dataKey(id));
       return record.lineage !== lineage || data?.kind !== 'data' || history.has(data.keyspace);
     });
-    const unproved = unprovedSegments(store);
+    const wasReplaced = (this.#world.lineages.get(lineage)?.clusters.size ?? 0) > 1;
+    const unproved = wasReplaced ? unprovedSegments(store) : new Set();
     const hasChanges = store.segments
       .filter(([key]) => !unproved.has(key))
       .flatMap(([key, { changes }]) => (key.includes(`/${lineage}/`) ? changes : []))
