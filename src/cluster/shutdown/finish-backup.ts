@@ -5,7 +5,7 @@ import { deadline } from '../../base/clock/deadline.ts';
 import { rejectOnAbort } from '../../base/clock/reject-on-abort.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
 import { stoppedLogSource } from '../backup/change-log/log-source.ts';
-import type { SnapshotHost, SnapshotManager } from '../backup/host.ts';
+import type { RunsHost, SnapshotManager } from '../backup/host.ts';
 import { requireBackupStore } from '../backup/require-backup-store.ts';
 import type { DiskHost } from '../disk/host.ts';
 import type { NodeResources } from '../shared/resources.ts';
@@ -19,7 +19,7 @@ import type {
 } from './host.ts';
 
 export type FinishingHost = HasShutdownHost &
-  Pick<SnapshotHost, 'runs'> &
+  RunsHost &
   Pick<DiskHost, 'readIdentity'> & {
     readonly snapshots: Pick<SnapshotManager, 'storeChanges' | 'hasOtherHistory'> | null;
   };
