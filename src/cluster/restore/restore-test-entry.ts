@@ -173,7 +173,10 @@ async function attempt(
     // S35: this is reported as a failure, but must not mark the snapshot as damaged. An automatic
     // restore would then drop its writes without asking, and they could not even be exported.
     if (problem instanceof DigestError) {
-      const texts = { sentence: 'It does not match its digest either.', withoutChanges: problem.message };
+      const texts = {
+        sentence: 'It does not match its digest either.',
+        withoutChanges: problem.message,
+      };
       return { found: { outcome: 'inconclusive', ...texts, ...emptyResult }, isFinal: true };
     }
     if (isCorruptionError(problem)) {
