@@ -191,7 +191,10 @@ export async function expectDiscardedStateBackedUp(
   history: RollbackHistory,
 ): Promise<SnapshotRecord> {
   const snapshots = await backups.snapshots();
-  const backup = snapshots.find(({ lineage }) => lineage === history.lineage);
+  // Members that stop together each store a snapshot, and the lagging one can have the later name.
+  const [backup] = snapshots
+    .filter(({ lineage }) => lineage === history.lineage)
+    .sort((a, b) => b.ordinal - a.ordinal || b.raftTerm - a.raftTerm || b.revision - a.revision);
   expect(backup?.revision).toBeGreaterThanOrEqual(history.laterRevision);
   return backup as SnapshotRecord;
 }
