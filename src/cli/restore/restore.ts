@@ -20,6 +20,7 @@ import { callOff } from './cancel-restore.ts';
 import { preflightRestore } from './preflight.ts';
 import { renderApproval, renderRebuild, renderRollback } from './preview.ts';
 import { pinnedTo, requestOf } from './restore-point.ts';
+import { settledStatus } from './settled-restore-blocker.ts';
 import { confirmLineage, executeRestore, nodeOf } from './submit-request.ts';
 
 const previews = { approve: renderApproval, goBack: renderRollback, rebuild: renderRebuild };
@@ -53,7 +54,7 @@ async function findTarget(invocation: Invocation, session: Session) {
   const node = await nodeOf(invocation, session);
   const { signal } = session;
   const timeoutMs = Number(commandFlag('timeout', invocation));
-  const report = await askNodeStatus(node, { timeoutMs, signal });
+  const report = await settledStatus(() => askNodeStatus(node, { timeoutMs, signal }), signal);
   const mode = restoreModeOf(report);
   const askPosition = () => askLogPosition(node, { timeoutMs, signal });
   const findIn = async (opened: StoreSession) => {

@@ -5,6 +5,21 @@ import type { RestoreBlocker } from '../client/ask-reports.ts';
 
 const settleTimeoutMs = 20_000;
 const pollIntervalMs = 250;
+const decisionTimeoutMs = 10_000;
+
+/** S28: between two attempts of a failing restore, a node briefly waits for nothing. */
+export async function settledStatus(
+  ask: () => Promise<StatusReport>,
+  signal: AbortSignal,
+): Promise<StatusReport> {
+  const endMs = systemClock.nowMs() + decisionTimeoutMs;
+  for (;;) {
+    const report = await ask();
+    const isUndecided = report.node.state.startsWith('active.deciding.') && !report.waitingFor;
+    if (!isUndecided || systemClock.nowMs() >= endMs) return report;
+    await pause(pollIntervalMs, undefined, { signal });
+  }
+}
 
 /**
  * Returns why the node would refuse a request, or null. A cluster serves before gossip shows that

@@ -134,7 +134,8 @@ test('S35: data that etcd never held is refused, and the advice works', async ()
   );
   expect(node.etcdPids).toEqual([]);
   const flags = ['--yes', '--lineage', lineage, '--data-dir', node.dataDir, ...longTimeoutFlags];
-  expect(await callE2d('restore', point, ...flags, ...shelf.access)).toMatchObject({
+  const restored = await callE2d('restore', point, ...flags, ...shelf.access);
+  expect(restored, restored.err).toMatchObject({
     exit: 0,
     out: expect.stringContaining(`verified up to revision ${lastGood}\n`),
   });
