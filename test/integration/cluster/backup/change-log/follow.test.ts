@@ -231,6 +231,12 @@ test('a diverged history is not appended to the change log', async () => {
   await waitFor('the end', () => behind.updates.at(-1)?.ended !== undefined);
   expect(behind.updates.at(-1)?.ended).toMatch(/^the cluster was rolled back: etcd is at revision/);
   expect(behind.keeper.abandonedId).toBe('third');
+  // The next node must notice the revert by itself, without the record of this one.
+  const bounds = new AbortController();
+  const stored = await etcd.objects.list('e2d.chain/line/third/', bounds);
+  const records = stored.filter(({ key }) => key.includes('-diverged-'));
+  expect(records).toHaveLength(1);
+  await etcd.objects.remove(records[0].key, bounds);
   await etcd.put('/i', 'another history');
   await etcd.put('/i', 'that goes on');
   const beyond = await etcd.node();
