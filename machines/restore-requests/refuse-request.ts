@@ -105,7 +105,8 @@ function refuseApproval(
     );
   }
   if (store === 'snapshot' || store === 'ambiguous') return null;
-  if ((store === 'unreadable' || store === 'inDoubt') && isNamed) return null;
+  // S28: a node reads the backup store again after each failed attempt.
+  if (['unreadable', 'inDoubt', 'unread'].includes(store) && isNamed) return null;
   return `the backup store has no restorable snapshot (${storeSentence ?? store})`;
 }
 
