@@ -1,6 +1,7 @@
 import { changeLogIsEnabled, whyChangeLogEnded } from '../../../../machines/backup/change-log.ts';
 import type { NodeContext } from '../../../../machines/context.ts';
 import { largest } from '../../../../machines/largest.ts';
+import { runsWithQuorum } from '../../../../machines/quorum.ts';
 import type { BackupHealthReport } from '../../../../machines/status-report.ts';
 import { compareVersions } from '../../../../machines/versions/version-conflicts.ts';
 import type { RestorePoint } from '../store-watch.ts';
@@ -21,7 +22,7 @@ export function verificationOf(
   context: NodeContext,
   { newest, listed, isWriter, unknownWriterUpTo }: Evidence,
 ): Pick<BackupHealthReport, 'verifiedRevision' | 'isUncompared'> {
-  const writesLog = isWriter && changeLogIsEnabled(context);
+  const writesLog = isWriter && changeLogIsEnabled(context) && !hasStandIn(context);
   const isFollowing = writesLog && whyChangeLogEnded(context) === null;
   const followed = isFollowing ? context.changes?.followed?.verifiedRevision : undefined;
   if (followed !== undefined) return { verifiedRevision: Math.min(followed, newest.revision) };
@@ -38,6 +39,12 @@ export function verificationOf(
     ...(found.length > 0 && { verifiedRevision: revision === 0 ? null : revision }),
     ...((writesLog || isAwaited) && { isUncompared: true }),
   };
+}
+
+/** A node that cannot start the backup keeps trying, while another one writes and compares it. */
+function hasStandIn({ backup, changes, peers }: NodeContext): boolean {
+  if (backup.fault === null || changes?.followed !== undefined) return false;
+  return peers.some((peer) => runsWithQuorum(peer) && !peer.snapshotsFail && !peer.hasNoStore);
 }
 
 /** Tells whether every member that answers has an e2d that is known to store digests. */
