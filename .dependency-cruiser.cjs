@@ -109,7 +109,7 @@ const otherRules = [
   {
     name: 'these-know-no-charts',
     from: { path: '^src/(adapters/gossip|base/(clock|errors|files|terminal))/' },
-    to: { path: '^machines/' },
+    to: { path: '^machines/(?!advice/)' },
   },
   {
     name: 'the-driver-runs-no-code-of-a-subject',

@@ -1,11 +1,13 @@
+import type { Wording } from '../../../machines/advice/wording.ts';
 import type { ExitCode } from './code-meaning.ts';
 import { codes } from './codes.ts';
+import { say } from './say.ts';
 
 export interface E2dErrorOptions {
   /** Stable and upper-case, e.g. `E2D_BAD_CONFIG`. Users and tests match on it. */
   readonly code: string;
   /** A sentence that tells the reader how to solve the problem. */
-  readonly remedy?: string;
+  readonly remedy?: Wording;
   /** The names of the restore points that the message offers instead, the best first. */
   readonly restorePoints?: readonly string[] | undefined;
   readonly cause?: unknown;
@@ -15,6 +17,9 @@ export interface E2dErrorOptions {
 export class E2dError extends Error {
   override readonly name = 'E2dError';
   readonly code: string;
+  /** The remedy as data. */
+  readonly wording: Wording | undefined;
+  /** The remedy for the platform of this process. */
   readonly remedy: string | undefined;
   readonly restorePoints: readonly string[];
   /** The exit code from the table of codes; 1 for a code that is not in it. */
@@ -23,7 +28,8 @@ export class E2dError extends Error {
   constructor(message: string, options: E2dErrorOptions) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.code = options.code;
-    this.remedy = options.remedy;
+    this.wording = options.remedy;
+    this.remedy = options.remedy === undefined ? undefined : say`${options.remedy}`;
     this.restorePoints = options.restorePoints ?? [];
     this.exit = codes[options.code]?.exit ?? 1;
   }

@@ -1,0 +1,39 @@
+import { joinWithAnd } from '../join-with-and.ts';
+import { shellWords } from '../shell-quote.ts';
+import type { Container, Pod } from './platform.ts';
+import { shellTable, where } from './shell.ts';
+import type { Step, Table } from './wording.ts';
+
+/** Returns the command line that runs a program in a pod, or the bare one if it is unknown. */
+export function inPod(pod: Pod | null, command: readonly string[]): string {
+  const exec = pod ? ['kubectl', '-n', pod.namespace, 'exec', '-it', pod.name, '--'] : [];
+  return shellWords([...exec, ...command]);
+}
+
+/** The steps that run a program in e2d's image. A node has the name of its pod. */
+export function imageSteps(pod: Pod | null) {
+  const calls = (command: readonly string[], on?: Step<'run'>['on'], join = joinWithAnd) => {
+    if (on === undefined || on.length === 0) return `"${inPod(pod, command)}"`;
+    if (pod === null) return `"${shellWords(command)}"${where(on, join)}`;
+    if (typeof on === 'string') return `"${inPod({ ...pod, name: 'POD' }, command)}" for ${on}`;
+    return join(on.map((name) => `"${inPod({ ...pod, name }, command)}"`));
+  };
+  const service = (verb: string, on?: Step<'run'>['on']) => calls(['e2d-container', verb], on);
+  return {
+    'service-command': ({ verb }) => inPod(pod, ['e2d-container', verb]),
+    'how-to-start': () => service('start'),
+    run: ({ args, on }) => `run ${calls(['e2d', ...args], on, (all) => all.join(' or '))}`,
+    stop: ({ on }) => `run ${service('stop', on)}`,
+    'start-again': ({ on }) => `run ${service('start', on)}`,
+    restart: ({ on }) => `run ${service('restart', on)}`,
+    'run-offline': ({ args, on }) =>
+      `run ${service('stop', on)}, then ${calls(['e2d', ...args], on)}, and then ${service('start', on)}`,
+    'switch-off': () => `run ${service('stop')}`,
+    remount: () => 'mount a writable volume there',
+  } satisfies Partial<Table>;
+}
+
+/** Without the chart, the operator sets flags and attaches disks as on a machine. */
+export function containerTable({ pod }: Container): Table {
+  return { ...shellTable, ...imageSteps(pod) };
+}

@@ -1,0 +1,115 @@
+import { joinWithAnd } from '../join-with-and.ts';
+import { shellQuote, shellWords } from '../shell-quote.ts';
+import { chartValueOf } from './chart-values.ts';
+import { imageSteps, inPod } from './container.ts';
+import type { HelmRelease } from './platform.ts';
+import { type Table, words } from './wording.ts';
+
+const deadNode = 'docs/helm/dead-node.md';
+const bucketAccess = 'backup.credentialsSecret, or a role in serviceAccount.annotations';
+
+/** Nothing falls back to the words for a shell, so a new step does not compile without an entry. */
+export function helmTable(release: HelmRelease): Table {
+  return {
+    ...imageSteps(release.pod),
+    ...valueSteps(release),
+    ...memberSteps(release),
+    ...volumeSteps(release),
+    ...versionSteps,
+    ...secretSteps,
+  };
+}
+
+function valueSteps(release: HelmRelease) {
+  const upgrade = shellWords(['helm', '-n', release.pod.namespace, 'upgrade', release.release]);
+  const set = (value: string) => `${upgrade} CHART --reuse-values --set ${shellQuote(value)}`;
+  return {
+    option: ({ name, value }) =>
+      chartValueOf(name, release) + (value === undefined ? '' : `=${shellQuote(value)}`),
+    options: ({ names }) =>
+      joinWithAnd([...new Set(names.map((name) => chartValueOf(name, release)))]),
+    'etcd-flag': ({ name }) => `etcdFlags.${name}`,
+    'resize-command': ({ size }) => set(`replicaCount=${size}`),
+    'etcd-flag-command': ({ name, value }) => set(`etcdFlags.${name}=${value}`),
+    'add-etcd-flag': ({ name, value }) => `run "${set(`etcdFlags.${name}=${value}`)}"`,
+    'set-options': ({ options, without }) =>
+      words`upgrade the release with ${options}${without ? '=""' : ''}`,
+    'apply-options': () => 'upgrade the release',
+    'outside-helm': () => '',
+  } satisfies Partial<Table>;
+}
+
+function memberSteps({ pod }: HelmRelease) {
+  const kubectl = (...args: string[]) =>
+    `"${shellWords(['kubectl', '-n', pod.namespace, ...args])}"`;
+  return {
+    machine: () => 'pod',
+    'node-parts': () => 'pod, its Kubernetes node or the network',
+    replacement: () => 'its pod returns, with its volume or with an empty one',
+    'gossip-obstacles': () => 'a NetworkPolicy, a service mesh or a different gossip key',
+    'etcdctl-command': ({ args }) => inPod(pod, ['etcdctl', ...args]),
+    'start-missing': () =>
+      `run ${kubectl('get', 'pods', '-o', 'wide')} to find the missing pods. Bring them back with their volumes (${deadNode})`,
+    'revive-member': ({ name }) =>
+      `to see why, run ${kubectl('describe', 'pod', name)}, and see ${deadNode}`,
+    'revive-e2d': ({ on = 'that pod' }) =>
+      `check "kubectl logs" of ${joinWithAnd([on].flat())}, where e2d is down or has another gossip key`,
+    'replace-lost': () => `if a lost pod does not return, follow ${deadNode}`,
+    'await-replacement': () =>
+      `if its Kubernetes node is dead, it does not return automatically: follow ${deadNode}`,
+    'add-nodes': () => 'add pods with "helm upgrade" and replicaCount',
+    'check-discovery': () => "check the cluster's DNS and that no NetworkPolicy blocks port 7980",
+    'bypass-discovery': () => "check the cluster's DNS, the headless Service and clusterDomain",
+    'match-gossip-keys': () => 'check that all pods started with the same gossip.existingSecret',
+    'forget-address': () => 'stop it',
+    'rename-node': () =>
+      'stop the other member with this name, or install under another release name',
+  } satisfies Partial<Table>;
+}
+
+function volumeSteps({ pod }: HelmRelease) {
+  const claim = (name = pod.name) => `the claim data-${name}`;
+  const enlarge = (name?: string) => `enlarge ${claim(name)} (docs/helm/full-volume.md)`;
+  return {
+    'enlarge-disk': ({ of }) => enlarge(of),
+    'free-space': () => `free space there. For /data, ${enlarge()}`,
+    'make-writable': () => `if the volume is full, ${enlarge()}. Otherwise make it writable`,
+    'speed-up-disk': () => 'give its claim more IOPS, or use a faster storage class',
+    'replace-disk': ({ of }) => `delete ${claim(of)} and ${of ? 'its' : 'this'} pod`,
+    'discard-copy': () => `to discard this copy, delete ${claim()} and this pod`,
+    'attach-disk': ({ on }) =>
+      on
+        ? 'bind the claims to their original volumes again'
+        : `bind ${claim()} to the volume that it had last`,
+    'correct-cluster': () =>
+      `if this volume belongs to another release, bind ${claim()} to the right one`,
+  } satisfies Partial<Table>;
+}
+
+function newImage({ version }: { readonly version?: string }): string {
+  const etcd = version === undefined ? 'another etcd version' : `etcd ${version}`;
+  return `upgrade the release to an image with ${etcd} (image.tag)`;
+}
+
+const versionSteps = {
+  'use-etcd': newImage,
+  'change-etcd': newImage,
+  'install-etcd': newImage,
+  'repair-etcd-cache': () =>
+    'a pod cannot install etcd. Use an image with that version (image.tag)',
+} satisfies Partial<Table>;
+
+const secretSteps = {
+  'gossip-key-options': () => 'gossip.existingSecret',
+  'encryption-options': () => 'backup.encryptionKeySecret',
+  'login-options': () => 'auth.enabled, auth.user and auth.existingSecret',
+  'tls-options': () => 'tls.enabled, with tls.existingSecret or tls.certManager',
+  'without-tls': () => 'with tls.enabled=false',
+  'password-file': () => 'the password in the Secret that auth.existingSecret names',
+  'renew-certificate': () =>
+    'renew it in its Secret (tls.existingSecret), or check why cert-manager has not',
+  'reissue-certificate': ({ hosts }) =>
+    `reissue it for the names in docs/helm.md, and update its Secret. It needs ${joinWithAnd(hosts)}`,
+  'provide-credentials': () => `provide credentials with ${bucketAccess}`,
+  'grant-store-access': () => `let e2d list, read and write there. Check ${bucketAccess}`,
+} satisfies Partial<Table>;

@@ -1,0 +1,119 @@
+import { joinWithAnd } from '../join-with-and.ts';
+import { shellQuote, shellWords } from '../shell-quote.ts';
+import type { Systemd } from './platform.ts';
+import { type ActionTable, type Step, type Table, type TermTable, words } from './wording.ts';
+
+/** Returns the end of an instruction for other nodes, such as ` on n1 and n2`. */
+export function where(on: Step<'run'>['on'], join = joinWithAnd): string {
+  if (on === undefined || on.length === 0) return '';
+  return ` on ${typeof on === 'string' ? on : join(on)}`;
+}
+
+const e2d = (args: readonly string[]) => `"${shellWords(['e2d', ...args])}"`;
+
+export const shellTerms: TermTable = {
+  option: ({ name, value, spelling = `--${name}` }) =>
+    value === undefined
+      ? spelling
+      : `${spelling}${name === 'tls-migration' ? '=' : ' '}${shellQuote(value)}`,
+  options: ({ names }) => joinWithAnd(names.map((name) => `--${name}`)),
+  'etcd-flag': ({ name }) => `--${name} in --etcd-extra-args`,
+  machine: () => 'machine',
+  'node-parts': () => 'machine, its e2d or the network',
+  replacement: () => 'another node can replace it',
+  'gossip-obstacles': () => 'a firewall, a different gossip key, or a duplicate --name',
+  'gossip-key-options': () => '--gossip-key-file or --ca-key',
+  'encryption-options': () =>
+    '--snapshot-encryption-key-file, or --ca-key with --snapshot-encryption',
+  'login-options': () => '--etcd-user and --etcd-password-file',
+  'tls-options': () => '--ca-cert, --server-cert, --server-key, --peer-cert and --peer-key',
+  'without-tls': () => 'without TLS flags',
+  'password-file': () => 'the password file',
+  'resize-command': ({ size }) => `e2d cluster set --size ${size}`,
+  'etcd-flag-command': ({ name, value }) =>
+    `e2d cluster set --etcd ${shellQuote(`${name}=${value}`)}`,
+  'etcdctl-command': ({ args }) => `etcdctl --endpoints "$(e2d endpoints)" ${shellWords(args)}`,
+  'service-command': ({ verb }) => `systemctl ${verb} e2d`,
+  // The service comes first: an e2d that root starts by hand leaves files that it cannot access.
+  'how-to-start': () =>
+    words`"${{ action: 'service-command', verb: 'start' }}" (or its previous command line, if it is not a service)`,
+  'outside-helm': ({ text }) => text,
+};
+
+const actions: ActionTable = {
+  run: ({ args, on }) => `run ${e2d(args)}${where(on, (names) => names.join(' or '))}`,
+  stop: ({ on, withEtcd }) =>
+    withEtcd ? `stop e2d and etcd${where(on ?? 'this node')}` : `stop e2d${where(on)}`,
+  'start-again': () => 'start e2d again',
+  restart: ({ on }) => `restart e2d${where(on)}`,
+  'run-offline': ({ args, on }) => `stop e2d${where(on)}, run ${e2d(args)}, and start e2d again`,
+  'switch-off': () => 'switch this machine off',
+  'set-options': ({ options, nodes = 'e2d', verb = 'restart', without, oneAtATime }) =>
+    words`${verb} ${nodes} ${without ? 'without' : 'with'} ${options}${oneAtATime ? ', one at a time' : ''}`,
+  'apply-options': () => 'restart e2d',
+  'add-etcd-flag': ({ name, value }) =>
+    `add ${shellQuote(`--${name}=${value}`)} to --etcd-extra-args, and restart every e2d`,
+
+  'start-missing': ({ nodes }) => `start ${nodes}`,
+  'revive-member': ({ name }) => `start ${name} again, or start e2d on a new machine`,
+  'revive-e2d': ({ on }) => `start e2d${where(on) || ' there'}, or give it this node's gossip key`,
+  'replace-lost': () => 'start a replacement for each lost node, with the same options',
+  'await-replacement': ({ after }) => `if it is still down in ${after}, a new node can replace it`,
+  'add-nodes': ({ count }) =>
+    `start e2d on ${count === undefined ? 'another' : `${count} more`} machine${(count ?? 1) === 1 ? '' : 's'}, with --bootstrap-addrs set to a node of this cluster`,
+  'check-discovery': () => 'check --bootstrap-addrs, the gossip port and the gossip key',
+  'bypass-discovery': () =>
+    "if its source needs this etcd, as Kubernetes may, restart all nodes with each other's addresses in --bootstrap-addrs",
+  'match-gossip-keys': () => 'give them the same gossip key, and each a different --name',
+  'forget-address': () => 'remove its address from --bootstrap-addrs and --peer-discovery',
+  'correct-cluster': () => 'if this node belongs to another cluster, correct --bootstrap-addrs',
+  'rename-node': () => 'restart this node with a different --name',
+
+  'enlarge-disk': () => 'enlarge the disk',
+  'free-space': () => 'free space on that disk',
+  'make-writable': () => 'make the disk writable',
+  remount: () => remount('e2d'),
+  'speed-up-disk': () => 'stop other I/O on that disk, or move etcd to a faster one',
+  'replace-disk': ({ of }) =>
+    of === undefined ? 'mount an empty disk in its place' : `give ${of} an empty disk`,
+  'discard-copy': () => 'wipe this machine or switch it off',
+  'attach-disk': ({ on }) =>
+    on ? 'attach the original disks again' : 'attach the disk that this machine used last',
+
+  'use-etcd': ({ version, verb = 'start' }) =>
+    version === undefined
+      ? 'pass another version with --etcd-version'
+      : `${verb} e2d with --etcd-version ${version}`,
+  'change-etcd': ({ version }) => `run ${e2d(['cluster', 'set', '--etcd-version', version])}`,
+  'install-etcd': ({ version, restart }) =>
+    words`run ${e2d(['etcd', 'install', '--version', version])} here${restart ? [', and ', { action: 'restart' }] : ''}`,
+  'repair-etcd-cache': () => 'set --etcd-cache-dir to a writable directory',
+
+  'renew-certificate': ({ args }) =>
+    args === undefined
+      ? 'run "e2d pki renew"'
+      : `renew it with ${e2d([...args, 'ca.key'])}, where ca.key is the CA's private key`,
+  'reissue-certificate': ({ hosts }) =>
+    `reissue it to include these hosts: run ${e2d(['pki', 'gencerts', '--hosts', hosts.join(',')])}`,
+  'provide-credentials': () =>
+    'provide credentials with a profile, environment variables, an instance role or flags',
+  'grant-store-access': () =>
+    'give e2d the credentials or file ownership to list, read and write there',
+};
+
+export const shellTable: Table = { ...shellTerms, ...actions };
+
+/** A unit is managed from a shell, so only the steps that name it differ. */
+export function systemdTable({ clusterName }: Systemd): Table {
+  const unit = clusterName === null ? 'e2d' : `e2d@${shellQuote(clusterName)}`;
+  return {
+    ...shellTable,
+    'service-command': ({ verb }) => `systemctl ${verb} ${unit}`,
+    remount: () => remount(unit),
+  };
+}
+
+/** systemd's `ProtectSystem=` makes most paths read-only for a service. */
+function remount(unit: string): string {
+  return `remount the disk read-write. If e2d is a systemd service, also run "systemctl edit ${unit}" and add the directory to ReadWritePaths= under [Service]. Then restart e2d`;
+}

@@ -1,0 +1,148 @@
+interface Target {
+  /** Names of nodes, or a description such as `all nodes`. Absent for the node that reports. */
+  readonly on?: readonly string[] | string | undefined;
+}
+
+interface Disk {
+  /** The name of the disk's node. Absent for the node that reports. */
+  readonly of?: string;
+}
+
+/** Names and descriptions, which are not capitalized at the start of a sentence. */
+interface Terms {
+  option: { readonly name: string; readonly value?: string; readonly spelling?: string };
+  options: { readonly names: readonly string[] };
+  'etcd-flag': { readonly name: string };
+  machine: object;
+  /** The parts that may have failed when a node does not respond. */
+  'node-parts': object;
+  /** What a dead member waits for. */
+  replacement: object;
+  'gossip-obstacles': object;
+  'gossip-key-options': object;
+  'encryption-options': object;
+  'login-options': object;
+  'tls-options': object;
+  'without-tls': object;
+  'password-file': object;
+  /** The commands have no quotes around them. */
+  'resize-command': { readonly size: number | string };
+  'etcd-flag-command': { readonly name: string; readonly value: string | number };
+  'etcdctl-command': { readonly args: readonly string[] };
+  'service-command': { readonly verb: 'start' | 'stop' | 'restart' };
+  'how-to-start': object;
+  'outside-helm': { readonly text: Wording };
+}
+
+interface Actions {
+  run: Target & { readonly args: readonly string[] };
+  stop: Target & { readonly withEtcd?: boolean };
+  /** Follows `stop`, for the same nodes. */
+  'start-again': Target;
+  restart: Target;
+  /** Stop e2d, run a command and start e2d again, on each of the nodes. */
+  'run-offline': Target & { readonly args: readonly string[] };
+  'switch-off': object;
+  'set-options': {
+    readonly options: Wording;
+    /** As the sentence names them, such as `this node`. The default is `e2d`. */
+    readonly nodes?: string;
+    readonly verb?: 'start' | 'restart';
+    readonly without?: boolean;
+    readonly oneAtATime?: boolean;
+  };
+  /** Makes an option take effect that was just changed. */
+  'apply-options': object;
+  'add-etcd-flag': { readonly name: string; readonly value: string | number };
+
+  'start-missing': { readonly nodes: string };
+  'revive-member': { readonly name: string };
+  'revive-e2d': Target;
+  'replace-lost': object;
+  'await-replacement': { readonly after: string };
+  'add-nodes': { readonly count?: number };
+  'check-discovery': object;
+  'bypass-discovery': object;
+  'match-gossip-keys': object;
+  'forget-address': object;
+  'correct-cluster': object;
+  'rename-node': object;
+
+  'enlarge-disk': Disk;
+  /** For any disk, not only that of the data directory. */
+  'free-space': object;
+  'make-writable': object;
+  remount: object;
+  'speed-up-disk': object;
+  'replace-disk': Disk;
+  'discard-copy': object;
+  'attach-disk': Target;
+
+  /** Start a node with this version of etcd. */
+  'use-etcd': { readonly version?: string; readonly verb?: 'start' | 'restart' };
+  /** Move a running cluster to this version. */
+  'change-etcd': { readonly version: string };
+  'install-etcd': { readonly version: string; readonly restart?: boolean };
+  'repair-etcd-cache': object;
+
+  'renew-certificate': { readonly args?: readonly string[] };
+  'reissue-certificate': { readonly hosts: readonly string[] };
+  'provide-credentials': object;
+  'grant-store-access': object;
+}
+
+export type StepParameters = Terms & Actions;
+export type StepName = keyof StepParameters;
+
+/** Something to do or to name, as JSON. Each platform has its own words for it. */
+export type Step<Name extends StepName = StepName> = {
+  [Each in Name]: { readonly action: Each } & StepParameters[Each];
+}[Name];
+
+/** A text with steps in it. Its strings are never changed, so they can hold users' text. */
+export type Wording = string | readonly (string | Step)[];
+export type Part = Wording | Step | number;
+
+/** The words of one platform. Those of an action start in lower case, and have no final period. */
+export type Table<Names extends StepName = StepName> = {
+  readonly [Name in Names]: (step: StepParameters[Name]) => Wording;
+};
+export type TermTable = Table<keyof Terms>;
+export type ActionTable = Table<keyof Actions>;
+
+/** A tag for templates that contain steps or other wordings. */
+export function words(texts: TemplateStringsArray, ...parts: readonly Part[]): Wording {
+  return joinWords(texts.flatMap((text, index) => [text, parts[index] ?? '']));
+}
+
+/** Returns a string if no part has a step. */
+export function joinWords(parts: readonly Part[], separator = ''): Wording {
+  const joined: (string | Step)[] = [];
+  let text = '';
+  for (const part of parts.flatMap((each, index) => [index > 0 ? separator : '', each]).flat()) {
+    if (typeof part === 'object') {
+      joined.push(text, part);
+      text = '';
+    } else text += part;
+  }
+  return joined.length === 0 ? text : [...joined, text].filter((part) => part !== '');
+}
+
+/** An option of the daemon: its flag, or the chart's value. */
+export function option(name: string, value?: string | number): Step<'option'> {
+  return { action: 'option', name, ...(value !== undefined && { value: String(value) }) };
+}
+
+export const machine: Step = { action: 'machine' };
+
+export function setOptions(
+  options: Wording | Step,
+  how: Omit<Actions['set-options'], 'options'> = {},
+): Step {
+  return { action: 'set-options', options: joinWords([options]), ...how };
+}
+
+/** Advice that is left out where the chart manages names, addresses, paths and members. */
+export function outsideHelm(text: Wording): Step {
+  return { action: 'outside-helm', text };
+}
