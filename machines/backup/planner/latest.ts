@@ -1,4 +1,5 @@
 import { largest } from '../../largest.ts';
+import { endOfHistory, pointArgument } from '../../suggested-command.ts';
 import { type Candidates, candidatesFor, type SkippedSnapshot } from '../candidates.ts';
 import { lineageOfNodes } from '../copies.ts';
 import { type History, historiesOfLineage, historyOf } from '../histories.ts';
@@ -99,7 +100,8 @@ export function planEndOfHistory(
   );
   if (plan.kind !== 'plan' || heir === undefined) return plan;
   const event = heir.record.external ? 'The backup has a gap' : 'The cluster was rolled back';
-  const warning = `${event} after this point. Its later writes are in ${heir.id}@latest.`;
+  const later = pointArgument(endOfHistory(heir.id));
+  const warning = `${event} after this point. Its later writes are in ${later}.`;
   return { ...plan, warnings: [...plan.warnings, warning] };
 }
 

@@ -1,3 +1,4 @@
+import { endOfHistory, pointArgument } from '../../suggested-command.ts';
 import { lastActiveMs, lastSnapshots } from '../external-lineages.ts';
 import { describeOwner } from '../owners.ts';
 import { utcSeconds } from '../snapshot-id.ts';
@@ -30,7 +31,7 @@ export function askForLineage(
     return (
       `Lineage ${history.lineage} (${origin}) ends at revision ${lastRevisionOf(history, logs)}, ` +
       `and was last backed up at ${utcSeconds(lastActiveMs(history, logs))} from ` +
-      `${describeOwner(newest)}: ${newest.id}@latest.`
+      `${describeOwner(newest)}: ${pointArgument(endOfHistory(newest.id))}.`
     );
   });
   const refusal = ambiguous(names);

@@ -5,6 +5,7 @@ import { isBehind } from '../../../machines/backup/snapshot-order.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { readablePartOf } from '../../../machines/recovery/survivor.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
+import { endOfHistory, pointArgument } from '../../../machines/suggested-command.ts';
 import { expiryLines } from '../../adapters/etcd/data-dir/expire-moved-aside.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
 import {
@@ -76,7 +77,8 @@ export function renderApproval(preview: PreviewInput): string {
     ...(preview.otherClusters ?? []).map(
       (other) =>
         `Not restored: lineage ${other.record.lineage} of ${describeOwner(other)}, which shares ` +
-        `this backup store. To restore that cluster instead, pass ${other.id}@latest.`,
+        'this backup store. To restore that cluster instead, pass ' +
+        `${pointArgument(endOfHistory(other.id))}.`,
     ),
     '',
   ]

@@ -1,5 +1,6 @@
 import { undoneHistoryWarning } from '../../../machines/backup/rollbacks.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
+import { e2dCommand, endOfHistory } from '../../../machines/suggested-command.ts';
 import { describeVerification } from '../../cluster/restore/describe-verification.ts';
 import type { RestoreReceipt } from '../../cluster/restore/receipt.ts';
 import { linesOf, type Row } from '../snapshot/render.ts';
@@ -76,7 +77,7 @@ function describeLaterWrites(receipt: RestoreReceipt): string[] {
 /** The snapshot alone lacks the writes that etcd accepted until it stopped. */
 function undoRows({ freshSnapshot, copy }: RestoreReceipt): readonly Row[] {
   if (freshSnapshot === null || copy !== undefined) return [];
-  return [['to undo', `e2d restore ${freshSnapshot}@latest`]];
+  return [['to undo', e2dCommand('restore', endOfHistory(freshSnapshot))]];
 }
 
 /**

@@ -6,6 +6,7 @@ import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { largest } from '../../../machines/largest.ts';
 import type { RestoreSource } from '../../../machines/preflight/restore.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
+import { endOfHistory, pointArgument } from '../../../machines/suggested-command.ts';
 import { nameOfPlan } from '../backup/change-log/point-names.ts';
 import {
   anyEtcdVersion,
@@ -79,7 +80,7 @@ export async function laterChangesWarnings(
   if (newest <= entry.record.revision) return [];
   return [
     `The backup store has later changes, up to revision ${newest}, that this snapshot does not ` +
-      `include. To include them, pass ${entry.id}@latest.`,
+      `include. To include them, pass ${pointArgument(endOfHistory(entry.id))}.`,
   ];
 }
 

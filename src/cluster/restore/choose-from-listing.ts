@@ -11,7 +11,7 @@ import { undoneHistoryWarnings } from '../../../machines/backup/rollbacks.ts';
 import { parseRestorePointName } from '../../../machines/backup/snapshot-id.ts';
 import { discardedByRestore, jumpsBeyond } from '../../../machines/backup/stored-lineage.ts';
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
-import { shellQuote } from '../../../machines/shell-quote.ts';
+import { namedPoint, quotedCommand } from '../../../machines/suggested-command.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { type Query, runWithPlan } from '../backup/change-log/follow-plan.ts';
 import { nameOfPlan, nameOfPoint, parseRestoreRequest } from '../backup/change-log/point-names.ts';
@@ -163,7 +163,8 @@ async function chooseAndVerify(
   }
 }
 
-const commandFor = (point: RestorePoint) => `"e2d restore ${shellQuote(nameOfPoint(point))}"`;
+const commandFor = (point: RestorePoint) =>
+  quotedCommand('restore', namedPoint(nameOfPoint(point)));
 
 /** Adds the checks that a restore needs when no operator has asked for it. */
 async function verifyAutomaticRestore(

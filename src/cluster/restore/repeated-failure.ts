@@ -1,5 +1,5 @@
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
-import { shellQuote } from '../../../machines/shell-quote.ts';
+import { namedPoint, quotedCommand } from '../../../machines/suggested-command.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import type { RevealedDamage } from '../backup/change-log/follow-plan.ts';
 import { nameOfPlan } from '../backup/change-log/point-names.ts';
@@ -46,7 +46,7 @@ export class RepeatedFailure {
         code: error.code,
         remedy:
           'To accept the loss of all later writes, run ' +
-          `"e2d restore ${shellQuote(this.#workingPoint)}".`,
+          `${quotedCommand('restore', namedPoint(this.#workingPoint))}.`,
         restorePoints: [this.#workingPoint],
         cause: error,
       },

@@ -6,7 +6,12 @@ import { isE2dEntry, snapshotsByLineage } from '../../../machines/backup/snapsho
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { ClusterId, MemberId } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
-import { shellQuote } from '../../../machines/shell-quote.ts';
+import {
+  endOfHistory,
+  namedPoint,
+  pointArgument,
+  quotedCommand,
+} from '../../../machines/suggested-command.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { type ClusterPeer, howToCopy, type MemberProbeDeps } from './restore-peers.ts';
 
@@ -48,7 +53,7 @@ export async function findRunningOriginal(
   const names = found.running.map(describeMember);
   const { lineage } = found.record;
   const own = ownAncestorOf(lineage, entries, seeker);
-  return { lineage, members: names, ...(own && { ownPoint: `${own.id}@latest` }) };
+  return { lineage, members: names, ...(own && { ownPoint: pointArgument(endOfHistory(own.id)) }) };
 }
 
 /**
@@ -69,7 +74,8 @@ export function runningOriginalError({ lineage, members, ownPoint }: RunningOrig
   const ifCopy =
     ownPoint === undefined
       ? ''
-      : `If that cluster is a copy, and these nodes are its original, run "e2d restore ${shellQuote(ownPoint)}". `;
+      : 'If that cluster is a copy, and these nodes are its original, run ' +
+        `${quotedCommand('restore', namedPoint(ownPoint))}. `;
   return new E2dError(
     `Refusing to start a second cluster on this backup store (S33). The cluster of lineage ` +
       `${lineage} is still running: ${joinWithAnd(members)} answered.`,

@@ -7,7 +7,7 @@ import { idInSource, isOwnData } from '../../../../machines/backup/snapshot-id.t
 import { revisionJump } from '../../../../machines/backup/stored-lineage.ts';
 import { digestOf } from '../../../../machines/digest.ts';
 import type { BootstrapPlan } from '../../../../machines/facts.ts';
-import { shellQuote } from '../../../../machines/shell-quote.ts';
+import { namedPoint, quotedCommand } from '../../../../machines/suggested-command.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import type { OpenSnapshots } from '../open-snapshots.ts';
 import type { RestoreRequester } from './backup-reader.ts';
@@ -132,7 +132,7 @@ export function refuseUnconfirmed({
     restorePoints: [name],
     remedy:
       'e2d keeps trying. To restore from the older snapshot now, run ' +
-      `"e2d restore ${shellQuote(name)}".`,
+      `${quotedCommand('restore', namedPoint(name))}.`,
   });
 }
 

@@ -14,7 +14,7 @@ import {
   takenAtMs,
 } from '../../../../machines/backup/snapshot-order.ts';
 import { laterBranchesOf } from '../../../../machines/backup/undone-restores.ts';
-import { shellQuote } from '../../../../machines/shell-quote.ts';
+import { endOfHistory, quotedCommand } from '../../../../machines/suggested-command.ts';
 
 /** Warns of writes that the backup store has and that the running cluster of `lineage` lacks. */
 export function rollbackWarnings(
@@ -56,7 +56,7 @@ export function rollbackWarnings(
   ];
 }
 
-const restoreCommand = (id: string) => `"e2d restore ${shellQuote(`${id}@latest`)}"`;
+const restoreCommand = (id: string) => quotedCommand('restore', endOfHistory(id));
 
 function undoneRestoreWarning({ id, record }: E2dEntry): string {
   return (
