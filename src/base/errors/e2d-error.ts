@@ -46,3 +46,9 @@ export function textWithRemedy(thrown: unknown): string {
 export function textOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown);
 }
+
+/** Like `textOf`, but says so if the text is JavaScript's, which an operator cannot act on. */
+export function textOfUnexpected(thrown: unknown): string {
+  const isInternal = thrown instanceof TypeError || thrown instanceof ReferenceError;
+  return isInternal ? `e2d had an internal error (${thrown.message})` : textOf(thrown);
+}

@@ -1,7 +1,7 @@
 import type { ErrorInfo } from '../../../machines/facts.ts';
 import { EtcdError } from '../../adapters/etcd/client/etcd-error.ts';
 import { explainDiskError, isDiskUnwritable } from '../../base/errors/disk-errors.ts';
-import { E2dError, textOf, textWithRemedy } from '../../base/errors/e2d-error.ts';
+import { E2dError, textOfUnexpected, textWithRemedy } from '../../base/errors/e2d-error.ts';
 
 /**
  * Converts anything that an effect throws to plain data. The code `unexpected` marks a bug: an
@@ -18,5 +18,5 @@ export function toErrorInfo(error: unknown): ErrorInfo {
       ...(restorePoints.length > 0 && { restorePoints }),
     };
   }
-  return { code: 'unexpected', message: textOf(thrown) };
+  return { code: 'unexpected', message: textOfUnexpected(thrown) };
 }

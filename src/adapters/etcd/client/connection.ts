@@ -208,7 +208,8 @@ export class Connection {
       return this.#call(({ maintenance }, call) => maintenance.status(call), options, false);
     });
     const found = responderOf(response)?.clusterId;
-    if (found !== expected) throw wrongClusterError(this.#url, found ?? 'unknown', expected);
+    if (found === undefined) throw proxyError(this.#url);
+    if (found !== expected) throw wrongClusterError(this.#url, found, expected);
   }
 
   async #call<T>(rpc: Rpc<T>, options: CallOptions, requiresLeader: boolean): Promise<T> {
@@ -326,6 +327,15 @@ export class Connection {
 export function wrongClusterError(url: string, found: string, expected: ClusterId): EtcdError {
   const message = `${url} is served by cluster ${found}, not ${expected} (S22).`;
   return new EtcdError('wrong-member', message);
+}
+
+/** etcd's gRPC proxy lists itself as the only member, in a response without a header. */
+export function proxyError(url: string): EtcdError {
+  return new EtcdError(
+    'wrong-member',
+    `${url} is a proxy, such as etcd's gRPC proxy, which hides the cluster's members. Use the ` +
+      "members' own client URLs.",
+  );
 }
 
 function responderOf(response: unknown): DataOwner | null {

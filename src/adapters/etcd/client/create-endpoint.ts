@@ -6,6 +6,7 @@ import {
   type ConnectionOptions,
   currentEndpointTls,
   dialTargetOf,
+  proxyError,
   type Rpc,
 } from './connection.ts';
 import { commandLineSchema, readDebugVars } from './debug-vars.ts';
@@ -129,6 +130,7 @@ function memberCallsOf(connection: Connection, url: string) {
       ({ cluster }, call) => cluster.memberList({}, call),
       options,
     );
+    if (!response.header) throw proxyError(url);
     return options?.asAdvertised ? memberListFromWire(response) : usableList(response, url);
   };
   const change = <T>(rpc: Rpc<T>, options?: CallOptions) =>

@@ -1,6 +1,7 @@
 import type { ErrorInfo } from '../../../../machines/facts.ts';
-import { textOf } from '../../../base/errors/e2d-error.ts';
+import { textOf, textOfUnexpected } from '../../../base/errors/e2d-error.ts';
 import { truncateText } from '../../../base/errors/sanitize.ts';
+import { plainReason } from './plain-reason.ts';
 
 /**
  * Why a call to etcd failed, as a stable code:
@@ -205,13 +206,15 @@ const notConnected =
 /** Converts an etcd3 error, which has the gRPC status only as a prefix of its message. */
 export function toEtcdError(thrown: unknown): EtcdError {
   if (thrown instanceof EtcdError) return thrown;
-  const text = textOf(thrown);
-  const { status, message: statusMessage } = grpcStatusIn(text);
-  const details = statusMessage?.replace(notConnected, 'no connection ($1)');
-  const matched = codesByMessage.find(([part]) => (details ?? text).includes(part));
+  const text = textOfUnexpected(thrown);
+  const { status, message = text } = grpcStatusIn(text);
+  const [, cause] = notConnected.exec(message) ?? [];
+  const details =
+    cause === undefined ? plainReason(message) : `no connection (${plainReason(cause)})`;
+  const matched = codesByMessage.find(([part]) => details.includes(part));
   const code =
     matched?.[1] ?? (status === undefined ? undefined : codesByStatus[status]) ?? 'unknown';
-  return new EtcdError(code, details ?? text, thrown);
+  return new EtcdError(code, details, thrown);
 }
 
 function grpcStatusIn(text: string) {

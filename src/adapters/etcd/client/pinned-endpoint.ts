@@ -14,6 +14,7 @@ import {
 import { dialHttp2, grpcRequest, grpcResponse } from './grpc-over-http2.ts';
 import { loadEtcd3 } from './load-etcd3.ts';
 import type { Responses } from './messages.ts';
+import { plainReason } from './plain-reason.ts';
 import { readOnlyEndpoint } from './read-only-endpoint.ts';
 import { SharedSession } from './shared-session.ts';
 import { openSnapshot } from './snapshot-stream.ts';
@@ -86,7 +87,7 @@ class PinnedConnection {
     this.#url = url;
     this.#logins = new Connection(url, options);
     this.#session = dialHttp2(url, currentEndpointTls(options));
-    this.#session.on('error', (error) => this.close(reasonOf(error)));
+    this.#session.on('error', (error) => this.close(plainReason(textOf(error))));
     const onDrop: Symptom[] = url.startsWith('http:') ? ['plain-http-dropped'] : [];
     this.#session.on('close', () => this.close('etcd closed the connection', onDrop));
     // etcd announces a graceful stop, and then waits for open watches.
@@ -135,18 +136,12 @@ class PinnedConnection {
       this.lost.throwIfAborted();
       const [code, reason] = hasExpired(limit)
         ? (['deadline', `no answer within ${timeoutMs} ms`] as const)
-        : ([signal?.aborted ? 'aborted' : 'unavailable', reasonOf(error)] as const);
+        : ([signal?.aborted ? 'aborted' : 'unavailable', plainReason(textOf(error))] as const);
       throw new EtcdError(code, `${this.#url}: ${reason}.`, error);
     } finally {
       limit.removeEventListener('abort', cancel);
     }
   }
-}
-
-/** The message of an OpenSSL error also has addresses and source lines. */
-function reasonOf(error: unknown): string {
-  const text = textOf(error);
-  return /:SSL routines:\w*:([^:]+):/.exec(text)?.[1] ?? text;
 }
 
 /** It has no alarms, because a backup does not act on them. */

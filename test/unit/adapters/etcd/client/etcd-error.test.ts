@@ -7,6 +7,7 @@ import {
   toEtcdError,
   wasNeverSent,
 } from '../../../../../src/adapters/etcd/client/etcd-error.ts';
+import { toErrorInfo } from '../../../../../src/cluster/shared/to-error-data.ts';
 
 describe('the classification of an etcd error', () => {
   test.each([
@@ -77,3 +78,32 @@ test.each([
   const error = toEtcdError(new Error(`14 UNAVAILABLE: ${text}`));
   expect(wasNeverSent(errorAtEndpoint('http://a:1', error))).toBe(expected);
 });
+
+test.each([
+  [
+    '4 DEADLINE_EXCEEDED: Deadline exceeded after 2.003s,metadata filters: 0.053s,LB pick: 0.001s',
+    'no answer within 2s',
+  ],
+  [
+    '4 DEADLINE_EXCEEDED: Deadline exceeded after 0.999s,Waiting for LB pick',
+    'no connection within 1s',
+  ],
+  ['14 UNAVAILABLE: Name resolution failed for target dns:a:2379', 'cannot resolve a:2379'],
+  [
+    '13 INTERNAL: Received RST_STREAM with code 2 triggered by internal client error: Protocol error',
+    'the request was interrupted: Protocol error',
+  ],
+  [
+    '14 UNAVAILABLE: No connection established. Last error: 804C:error:0A000418:SSL routines:read:tlsv1 alert unknown ca:s3.c:9:\n. Resolution note: ',
+    'no connection (tlsv1 alert unknown ca)',
+  ],
+])('rewords %j', (text, message) => {
+  expect(toEtcdError(new Error(text)).message).toBe(message);
+});
+
+test.each([plainErrorOf, toErrorInfo])(
+  'a JavaScript error does not stand alone (%#)',
+  (convert) => {
+    expect(convert(new TypeError('x is null')).message).toMatch(/internal error \(x is null\)/);
+  },
+);
