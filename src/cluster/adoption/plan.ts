@@ -123,7 +123,7 @@ export async function planAdoption(
     ...request.options,
   };
   const text = withOptions(before, options, restartCommand(file, unit));
-  const config = await parseConfigText(file, text, environment);
+  const config = await parseConfigText({ text, options }, request, environment);
   if (config.observes) {
     throw refused(
       `${file} configures observe mode`,
@@ -268,12 +268,22 @@ async function etcdBinaryOptions({ pid }: FoundEtcd, unit: string | null): Promi
 
 /** Parses a config file's text as `e2d run` will. Throws the same errors as `loadConfig`. */
 function parseConfigText(
-  file: string,
-  text: string,
+  { text, options }: Pick<AdoptionPlan, 'text' | 'options'>,
+  { file, options: flags }: AdoptionRequest,
   environment: HostEnvironment,
 ): Promise<NodeConfig> {
   const findings = createFindings();
-  const given = fromFile(file, text, findings);
+  // The text is not written yet, so a problem names where its value came from, and no line.
+  const given = fromFile(file, text, findings, () => file).map((raw) => {
+    const source = raw.option in flags ? '' : ' (taken from etcd)';
+    return raw.option in options ? { ...raw, origin: `--${raw.option}${source}` } : raw;
+  });
+  if ('server-cert' in options && !given.some(({ option }) => option === 'ca-cert')) {
+    throw refused(
+      "it uses TLS, but no CA file is known, and e2d does not use the system's trust store",
+      "Pass --ca-cert with a file that has only the CA of the members' certificates.",
+    );
+  }
   // The service does not inherit this command's environment variables.
   const env = Object.fromEntries(
     Object.entries(environment.env).filter(([name]) => !name.startsWith('E2D_')),

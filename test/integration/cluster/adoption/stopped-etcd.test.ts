@@ -51,6 +51,17 @@ test('an invalid config file is reported with the line number and left unchanged
   expect(readFileSync(file, 'utf8')).toBe('name: n1\nhost: "a\n');
 });
 
+test.each([
+  [{ 'server-cert': '/server.crt' }, /system's trust store/],
+  [{ 'ca-cert': '/ca.crt' }, /--ca-cert turns on TLS/],
+])('a problem with %o is not blamed on the unwritten config file', async (options, message) => {
+  const { dataDir } = cluster.member(0);
+  const request = { file: `${dataDir}.unwritten.yaml`, dataDir, manifest: null, options };
+  const planned = planAdoption(request, realHostEnvironment(), new AbortController().signal);
+  await expect(planned).rejects.toThrow(message);
+  await expect(planned).rejects.not.toThrow(request.file);
+});
+
 test('S22: adoption writes nothing if the advertised client URL leads to another cluster', async () => {
   const other = await startEtcdCluster(1);
   onTestFinished(() => other.stop());
