@@ -74,14 +74,14 @@ export function mustStandByAfterLeaving(
 
 /**
  * Tells whether a removed member is known to have left at an operator's request. Either it was
- * asked to leave, or the cluster had more members than its desired size.
+ * asked to leave, or a resize asked for fewer members than the cluster had.
  */
 export function leftOnRequest(
   member: MemberRef,
   size: ClusterDesiredState,
   membersBefore: number = size.requiredSize,
 ): boolean {
-  return membersBefore > desiredSizeOf(size) || isToLeave(member, size);
+  return membersBefore > (size.wantedSize ?? Infinity) || isToLeave(member, size);
 }
 
 /**

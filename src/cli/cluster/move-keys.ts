@@ -1,3 +1,4 @@
+import { capitalize } from '../../../machines/capitalize.ts';
 import { checkHazards } from '../../../machines/preflight/versions.ts';
 import { blockerToCopy } from '../../adapters/etcd/e2d-keys/client-lockout.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
@@ -39,7 +40,7 @@ export async function moveKeys(
   }
   if (restarts !== undefined) throw versionRefused('the previous request is still in progress');
   const lines = [
-    `${why[0]?.toUpperCase()}${why.slice(1)}. Instead, all keys will be copied into a new etcd ` +
+    `${capitalize(why)}. Instead, all keys will be copied into a new etcd ` +
       `${to} cluster on the same nodes.`,
     'Will be lost: users, roles and the history of all keys. Clients must restart their watches.',
     'Will be kept: every key with its value and lease. New revisions will be higher than the ' +

@@ -1,5 +1,6 @@
+import { capitalize } from '../../../machines/capitalize.ts';
 import type { NodeContext } from '../../../machines/context.ts';
-import type { ErrorInfo, Member } from '../../../machines/facts.ts';
+import type { Member } from '../../../machines/facts.ts';
 import type { InstalledOutcome } from '../../../machines/installed-etcd/facts.ts';
 import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import { leftOnRequest } from '../../../machines/membership/size.ts';
@@ -12,10 +13,10 @@ import { reasonOf } from '../../../machines/runtime/reason.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type { Log } from '../../base/log/create-log.ts';
-import { failedPart } from '../../cluster/backup-only/failed-part.ts';
 import type { DriverEntry } from '../../cluster/shared/effects.ts';
 import type { LogEvent } from '../../cluster/shared/log-events.ts';
 import { clusterEventReporter, hasFailedVerification } from './cluster-events.ts';
+import { describeFailedEffect } from './failed-effect.ts';
 import { serviceEvents } from './service-events.ts';
 import { stuck } from './waiting-for.ts';
 
@@ -31,7 +32,7 @@ export function logSteps(
   let decided: NodeContext['decision'] = null;
   let lastCapMessage = '';
   const [clusterEventsOf, serviceEventsOf] = [clusterEventReporter(), serviceEvents()];
-  const isNewFailure = repeatedFailureFilter();
+  const logFailure = failureLogger(log);
   /** The names of all members, removed ones included: their removal is still to be logged. */
   const members = new Set<string>();
   return (entry) => {
@@ -61,15 +62,7 @@ export function logSteps(
     state = next;
     logEffects(log, effects, format);
     if (event.type === 'etcd.exited') logExit(log, snapshot, format);
-    // A fatal failure is logged only once, as the error that the node exits with.
-    const isNew = isNewFailure(entry);
-    if (event.type.startsWith('xstate.error.actor.') && !snapshot.matches('failed')) {
-      const error = event['error'];
-      const isDiskError = snapshot.matches('awaitingDisk') && context.fault !== null;
-      const what = isDiskError ? `will retry: ${context.fault.message}` : messageOf(error);
-      const message = `${failureOf(event.type.split('.').at(-1), error)} ${format(what)}`;
-      log[isNew ? 'warn' : 'debug']({ effect: event['actorId'], fault: error }, message);
-    }
+    logFailure(entry, format);
     if (event.type === 'xstate.done.actor.keepRecord') {
       const text = 'Rewrote the cluster record, which was missing or belonged to another cluster.';
       log.warn({ rule: 'S22', record: event['output'] }, text);
@@ -97,10 +90,27 @@ function logInstalled(log: Log, { version, refusal }: InstalledOutcome): void {
   else log.info({ rule: 'S23' }, `Requested etcd ${version}, which all members have installed.`);
 }
 
-function failureOf(effect: string | undefined, error: unknown): string {
-  return effect === 'connectSource'
-    ? `Cannot ${failedPart(error as ErrorInfo).cannot}, so nothing is backed up. e2d keeps retrying.`
-    : `Operation ${effect} failed.`;
+/** Returns a function that logs a step's failure. It must see every step. */
+function failureLogger(log: Log): (entry: DriverEntry, format: (text: string) => string) => void {
+  const isNewFailure = repeatedFailureFilter();
+  /** A chart may run one effect under several IDs. */
+  const namesById = new Map<string, string>();
+  return (entry, format) => {
+    const { event, snapshot, effects } = entry;
+    const isNew = isNewFailure(entry);
+    const end = actorEndOf(event.type);
+    // A fatal failure is logged only once, as the error that the node exits with.
+    if (end?.hasFailed && !snapshot.matches('failed')) {
+      const { fault } = snapshot.context;
+      const error = event['error'];
+      const isDiskError = snapshot.matches('awaitingDisk') && fault !== null;
+      const why = isDiskError ? `will retry: ${fault.message}` : messageOf(error);
+      const what = describeFailedEffect(namesById.get(end.id) ?? end.id, error);
+      const fields = { effect: event['actorId'], fault: error };
+      log[isNew ? 'warn' : 'debug'](fields, `${what} ${format(why)}`);
+    }
+    for (const effect of effects) if (effect.kind === 'start') namesById.set(effect.id, effect.src);
+  };
 }
 
 function logEffects(
@@ -180,13 +190,13 @@ function ignoredSizeMessage({ settings, identity }: NodeContext): string | null 
 /** Adds a full stop, and capitalizes the text unless it begins with a name. */
 function asSentence(text: string, names: readonly string[]): string {
   const [first = ''] = text.split(/[ ,:’]/, 1);
-  const capitalized = names.includes(first) ? text : text.charAt(0).toUpperCase() + text.slice(1);
+  const capitalized = names.includes(first) ? text : capitalize(text);
   return capitalized.endsWith('.') ? capitalized : `${capitalized}.`;
 }
 
 function namesIn({ identity, peers, strangers }: NodeContext): readonly string[] {
   const named = [identity, ...peers, ...strangers];
-  return ['etcd', 'e2d', 'http', 'https', ...named.map(({ name }) => name)];
+  return named.map(({ name }) => name);
 }
 
 function messageOf(error: unknown): string {

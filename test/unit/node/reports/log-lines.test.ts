@@ -70,7 +70,7 @@ test('a change blocked by the hourly cap is logged as a warning only once', () =
 test('logs a failure as a warning, but leaves a fatal one to the final error', () => {
   const { lines, note } = captureLog();
   note(settledVoter().fails('keepRecord'));
-  expect(lines.at(-1)).toBe('warn Operation keepRecord failed. KeepRecord failed.');
+  expect(lines.at(-1)).toBe('warn Cannot check the cluster record in etcd. KeepRecord failed.');
   const before = lines.length;
   note(new ChartRun().fails('prepare'));
   expect(lines.slice(before).filter((line) => line.startsWith('warn'))).toEqual([]);
@@ -78,7 +78,7 @@ test('logs a failure as a warning, but leaves a fatal one to the final error', (
 
 test('a repeated failure is a warning again after an hour, or after a success', () => {
   const { lines, note } = captureLog();
-  const failed = 'warn Operation takeSnapshot failed.';
+  const failed = 'warn Cannot take a snapshot.';
   const warnings = () => lines.filter((line) => line === `${failed} The store is away.`).length;
   const { snapshot } = settledVoter();
   const logEvent = (atMs: number, event: AnyEventObject) =>
@@ -213,5 +213,27 @@ test('S35: a restore that keeps failing verification is not logged as an outage'
     note(run.elapse('restoreRetry').send(silent));
     note(run.send({ type: 'store.read', atMs: 0, reading }));
   }
-  expect(lines).toEqual([expect.stringContaining('chooseSnapshot failed')]);
+  expect(lines).toEqual([expect.stringContaining('Cannot choose a backup')]);
 });
+
+test('the removal of a surplus voter that never started is not blamed on an operator', () => {
+  const { lines, note } = captureLog();
+  const members = ['a', 'b', 'c'].map((name) => member(name));
+  const run = settledVoter();
+  for (const listed of [[...members, member('d', { name: '' })], members]) {
+    note(run.send(observed(0, { members: listed, statuses: statuses('a', 'b', 'c') })));
+  }
+  expect(lines).toContainEqual(expect.stringContaining('(member md) was removed'));
+});
+
+test.each(['s3://b', 'file:///b', 'azblob://b', 'ca.crt', "etcd's disk"])(
+  'a failure says what the effect was for, and keeps the spelling of %s',
+  (name) => {
+    const { lines, note } = captureLog();
+    const run = settledVoter();
+    note(run, [{ kind: 'start', id: 'anyId', src: 'thinStore', input: null }]);
+    const event = { type: 'xstate.error.actor.anyId', error: { message: `${name} is away` } };
+    note({ snapshot: run.snapshot, events: [event] });
+    expect(lines.at(-1)).toBe(`warn Cannot prune old snapshots. ${name} is away.`);
+  },
+);
