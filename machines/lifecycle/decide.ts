@@ -1,7 +1,7 @@
 import type { ClusterSummary, Peer } from '../facts.ts';
 import { joinWithAnd } from '../join-with-and.ts';
 import { isToLeave, leftOnRequest } from '../membership/size.ts';
-import { isListedAt, quorumOf, runsWithQuorum } from '../quorum.ts';
+import { isListedAt, isSameAddress, quorumOf, runsWithQuorum } from '../quorum.ts';
 import {
   type Advice,
   abandonBackup,
@@ -312,8 +312,20 @@ function waitForOthersData(facts: LifecycleFacts): Decision | null {
     return { ...wait, reason, ...advise(runCommand(['recover'], { on })) };
   }
   const absent = holders.filter(({ liveness }) => liveness !== 'alive');
-  const start = takeAction('start-members', `Start ${namesOf(absent)}.`);
   const reason = `${has} that already exists. Waiting for that cluster to respond`;
+  // The answers to this node may go to the other one, so that running nodes seem to be down.
+  const twin = holders.find(({ peerUrl }) => isSameAddress(peerUrl, facts.identity.peerUrl));
+  if (twin !== undefined && absent.length > 0) {
+    const text =
+      `If ${twin.name} still exists, give this node an address of its own. Then start any ` +
+      'members that are down.';
+    return {
+      ...wait,
+      reason: `this node has the same address as ${twin.name} (${twin.peerUrl}). ${reason}`,
+      remedies: [takeAction('start-members', text)],
+    };
+  }
+  const start = takeAction('start-members', `Start ${namesOf(absent)}.`);
   return { ...wait, reason, ...(absent.length > 0 && { remedies: [start] }) };
 }
 

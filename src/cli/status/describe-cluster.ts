@@ -1,3 +1,4 @@
+import { capitalize } from '../../../machines/capitalize.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import {
   describePauseAuthor,
@@ -22,14 +23,14 @@ export function headline(
   report: ClusterView & HealthInputs & Pick<StatusReport, 'warnings'>,
 ): string {
   if (report.backupOnly !== undefined) return backupHeadline(report);
-  const [first = '', ...rest] = describeCluster(report);
+  const subject = capitalize(describeCluster(report));
   const status = report.cluster.id === null ? '' : ` — ${describeStatus(report)}`;
   const { length } = report.warnings;
   const count = countOf(length, 'warning');
   // Without a cluster the headline is a sentence, which a comma would seem to continue.
   const suffix = report.cluster.id === null ? ` (${count})` : `, ${count}`;
   const warnings = length === 0 ? '' : suffix;
-  return `${first.toUpperCase()}${rest.join('')}${status}${describeResize(report)}${describePause(report)}${warnings}`;
+  return `${subject}${status}${describeResize(report)}${describePause(report)}${warnings}`;
 }
 
 const backupVerdicts = { well: 'healthy', degraded: 'degraded', down: 'not connected' } as const;
@@ -58,20 +59,29 @@ function describePause({ pause }: ClusterView): string {
 }
 
 /** Names the cluster, as in `cluster 8e9e05c52164694d`. A non-member names those that it sees. */
-export function describeCluster({ cluster, etcd, peers }: ClusterView): string {
+export function describeCluster({ cluster, etcd, members, peers }: ClusterView): string {
   if (cluster.id !== null) return `cluster ${cluster.id}`;
   if (etcd.accessDenied) return 'the cluster is running, but etcd rejects the credentials of e2d';
   const seen = peers.filter(runsWithQuorum).flatMap(({ clusterId }) => clusterId ?? []);
   const ids = [...new Set(seen)];
-  if (ids.length > 0)
-    return `cluster ${joinWithAnd(ids)} is running, but this node is not a member yet`;
+  // The cluster ID is unknown while a new or restored etcd is too busy to report it.
+  const isStarting = etcd.pid !== null;
+  const local = isStarting ? 'etcd on this node is not answering' : 'this node is not a member';
+  if (ids.length > 0) return `cluster ${joinWithAnd(ids)} is running, but ${local} yet`;
   if (peers.some(({ liveness, isLockedOut }) => liveness === 'alive' && isLockedOut)) {
     return 'a cluster is running, but its etcd rejects the credentials of e2d';
   }
+  if (isStarting) {
+    const hasLeader = members.some(({ leader }) => leader);
+    return `the cluster ${hasLeader ? 'has started' : 'is starting'}, but ${local} yet`;
+  }
   const withData = peers.filter(({ data, clusterId }) => data === 'readable' && clusterId !== null);
-  return withData.length === 0
-    ? `no cluster yet (${countOf(cluster.requiredSize, 'node')} required)`
-    : `the cluster of ${joinWithAnd(withData.map(({ name }) => name))} has no quorum, and this node has no data`;
+  if (withData.length === 0)
+    return `no cluster yet (${countOf(cluster.requiredSize, 'node')} required)`;
+  // S24: only a node that answers can show that quorum is lost.
+  const isReached = withData.some(({ liveness }) => liveness === 'alive');
+  const state = isReached ? 'has no quorum' : 'is unreachable';
+  return `the cluster of ${joinWithAnd(withData.map(({ name }) => name))} ${state}, and this node has no data`;
 }
 
 /** `degraded (2 of 3 voters healthy; n3 unreachable for 4m)` */

@@ -15,6 +15,7 @@ import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
 import { headline, nodeOfStartingLearner } from './describe-cluster.ts';
 import { detailLines, factLines, withRule } from './facts.ts';
+import { adviceLabel, withEachCauseOnce } from './repeated-causes.ts';
 import { securityLines } from './security-lines.ts';
 
 /** Renders one screen: the verdict, the members, labelled facts, and what needs attention. */
@@ -37,7 +38,7 @@ function renderPage(
   const members = report.backupOnly === undefined ? memberLines(report) : [];
   const blocks = [[headline(report)], members, ...middle, attentionLines(report)];
   const shown = blocks.filter((lines) => lines.length > 0).flatMap((lines) => ['', ...lines]);
-  return colourByHealth(shown.slice(1), report, screen);
+  return colourByHealth(withEachCauseOnce(shown.slice(1), report), report, screen);
 }
 
 /** True if the member table already says what gossip says: the member is fine, or is down. */
@@ -52,7 +53,7 @@ function isCoveredByMembers(peer: PeerReport, { members }: StatusReport): boolea
 /** Renders only the verdict, the next step and warnings, for probes and scripts. */
 export function renderHealth(report: StatusReport, screen = stdoutScreen()): string {
   const lines = [headline(report), ...attentionLines(report)];
-  return colourByHealth(lines, report, screen);
+  return colourByHealth(withEachCauseOnce(lines, report), report, screen);
 }
 
 /** Returns the verdict and the next step in a single line. */
@@ -156,7 +157,7 @@ function waitLines(wait: WaitReport): string[] {
   const advice = adviceText(wait);
   return [
     `Waiting: ${withRule({ rule: wait.rule, reason: wait.sentence })}`,
-    ...(advice === null ? [] : [`  What to do: ${advice}`]),
+    ...(advice === null ? [] : [`${adviceLabel}${advice}`]),
   ];
 }
 

@@ -47,6 +47,17 @@ Warning: etcd 3.4 is past its end of life.
     expect(renderStatus({ ...degraded, peers })).toMatch(/^m2 +alive +locked out /m);
   });
 
+  test('of a restored node whose etcd is too busy to report its cluster', () => {
+    const cluster = { ...degraded.cluster, id: null };
+    expect(renderStatus({ ...degraded, cluster, peers: [] })).toMatch(/^The cluster has started/);
+    expect(renderStatus({ ...degraded, cluster })).not.toMatch(/not a member|has no data/);
+  });
+
+  test('of a new node that reaches no member does not claim that quorum is lost', () => {
+    const peers = degraded.peers.map((peer) => ({ ...peer, liveness: 'failed' as const }));
+    expect(renderStatus({ ...surveying, peers })).toMatch(/^The cluster of .* is unreachable/);
+  });
+
   test('of a node that waits alone', () => {
     expect(renderStatus(surveying)).toBe(`No cluster yet (3 nodes required)
 

@@ -999,3 +999,12 @@ test.each([
   expect(decision).toMatchObject({ kind: 'ask', rule: 'S7' });
   expect(JSON.stringify(decision).includes('"args":["restore","latest"]')).toBe(isOffered);
 });
+
+test('a new node names the member that has its address, instead of only asking to start it', () => {
+  const unreachable = { liveness: 'failed', status: 'running', data: 'readable' } as const;
+  const { peerUrl } = lifecycleFacts({}).identity;
+  const peers = [peer('b', { ...unreachable, peerUrl }), peer('c', unreachable)];
+  const decision = decide(lifecycleFacts({ peers }));
+  expect(decision).toMatchObject({ kind: 'wait', rule: 'S2' });
+  expect(JSON.stringify(decision)).toMatch(/same address as b.*address of its own/);
+});

@@ -27,7 +27,7 @@ function reportOf({ snapshot }: ChartRun, more: Partial<StatusInputs> = {}) {
 test.each([
   ['connection', 'unavailable', 'no connection (connect ECONNREFUSED)', 'valid'],
   ['tls', 'unavailable', 'no connection (unable to get issuer certificate)', 'unknown'],
-  ['slow', 'deadline', 'Deadline exceeded after 1s', 'valid'],
+  ['slow', 'deadline', 'http://a:2379: no answer within 1s', 'valid'],
 ])('S24: a failed check (%s) gives no verdict', (cause, code, message, certificates) => {
   const error = { code, message };
   const probe = probed({ status: error, linearizable: error, serializable: error });
@@ -39,7 +39,7 @@ test.each([
   });
   const text = renderStatus(report, { colour: false });
   expect(text).toMatch(/^Quorum: unknown for 12s \(/m);
-  expect(text).toContain(message);
+  expect(text.split(message), 'the cause is shown once').toHaveLength(2);
   expect(text).not.toMatch(/quorum (is )?lost|loading its data|stopped/i);
   expect(metricsText(report)).toContain(`e2d_unknown_seconds{subject="quorum",cause="${cause}"`);
 });

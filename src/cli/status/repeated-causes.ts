@@ -1,0 +1,28 @@
+import type { StatusReport } from '../../../machines/status-report.ts';
+import { isUnknown } from '../../../machines/verdict.ts';
+
+export const adviceLabel = '  What to do: ';
+
+/**
+ * One failure can leave several verdicts unknown. Each of their lines names the part that failed,
+ * but only one has the details: the advice if it quotes them, or else the first.
+ */
+export function withEachCauseOnce(
+  lines: readonly string[],
+  { verdicts }: Pick<StatusReport, 'verdicts'>,
+): readonly string[] {
+  const { quorum, backup, certificates, etcd } = verdicts ?? {};
+  return [quorum, backup, certificates, etcd]
+    .filter(isUnknown)
+    .flatMap(({ error }) => /[:.] .{30,}/s.exec(error)?.[0] ?? [])
+    .reduce(withDetailsOnce, lines);
+}
+
+function withDetailsOnce(lines: readonly string[], details: string): readonly string[] {
+  const quoting = lines.filter((line) => line.includes(details));
+  const [full = ''] = [...quoting.filter((line) => line.startsWith(adviceLabel)), ...quoting];
+  const kept = lines.indexOf(full);
+  return lines.map((line, index) =>
+    index === kept ? line : line.replace(details, `: see ${index < kept ? 'below' : 'above'}`),
+  );
+}
