@@ -21,7 +21,7 @@ export function imageSteps(pod: Pod | null) {
   const service = (verb: string, on?: Step<'run'>['on']) => calls(['e2d-container', verb], on);
   return {
     'service-command': ({ verb }) => inPod(pod, ['e2d-container', verb]),
-    'how-to-start': () => service('start'),
+    'how-to-start': ({ on }) => service('start', on),
     run: ({ args, on }) => `run ${calls(['e2d', ...args], on, (all) => all.join(' or '))}`,
     stop: ({ on }) => `run ${service('stop', on)}`,
     'start-again': ({ on }) => `run ${service('start', on)}`,

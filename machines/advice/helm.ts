@@ -28,6 +28,8 @@ function valueSteps(release: HelmRelease) {
       chartValueOf(name, release) + (value === undefined ? '' : `=${shellQuote(value)}`),
     options: ({ names }) =>
       joinWithAnd([...new Set(names.map((name) => chartValueOf(name, release)))]),
+    'command-option': ({ name }) => `${chartValueOf(name, release)} (--${name} for a command)`,
+    variable: () => 'option',
     'etcd-flag': ({ name }) => `etcdFlags.${name}`,
     'resize-command': ({ size }) => set(`replicaCount=${size}`),
     'etcd-flag-command': ({ name, value }) => set(`etcdFlags.${name}=${value}`),
@@ -54,6 +56,7 @@ function memberSteps({ pod }: HelmRelease) {
       `to see why, run ${kubectl('describe', 'pod', name)}, and see ${deadNode}`,
     'revive-e2d': ({ on = 'that pod' }) =>
       `check "kubectl logs" of ${joinWithAnd([on].flat())}, where e2d is down or has another gossip key`,
+    'revive-supervisor': () => `check "kubectl logs" of that pod, and see ${deadNode}`,
     'replace-lost': () => `if a lost pod does not return, follow ${deadNode}`,
     'await-replacement': () =>
       `if its Kubernetes node is dead, it does not return automatically: follow ${deadNode}`,
@@ -76,6 +79,7 @@ function volumeSteps({ pod }: HelmRelease) {
     'make-writable': () => `if the volume is full, ${enlarge()}. Otherwise make it writable`,
     'speed-up-disk': () => 'give its claim more IOPS, or use a faster storage class',
     'replace-disk': ({ of }) => `delete ${claim(of)} and ${of ? 'its' : 'this'} pod`,
+    'separate-data': () => `bind ${claim()} to an empty volume`,
     'discard-copy': () => `to discard this copy, delete ${claim()} and this pod`,
     'attach-disk': ({ on }) =>
       on
@@ -95,6 +99,9 @@ const versionSteps = {
   'use-etcd': newImage,
   'change-etcd': newImage,
   'install-etcd': newImage,
+  'version-option': () => 'image.tag',
+  'reinstall-etcd': ({ version }) =>
+    `that is expected while a new image.tag is rolled out. Complete the upgrade, or go back to an image with etcd ${version}`,
   'repair-etcd-cache': () =>
     'a pod cannot install etcd. Use an image with that version (image.tag)',
 } satisfies Partial<Table>;

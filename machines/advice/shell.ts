@@ -17,7 +17,10 @@ export const shellTerms: TermTable = {
       ? spelling
       : `${spelling}${name === 'tls-migration' ? '=' : ' '}${shellQuote(value)}`,
   options: ({ names }) => joinWithAnd(names.map((name) => `--${name}`)),
+  'command-option': ({ name }) => `--${name}`,
+  'version-option': () => '--etcd-version',
   'etcd-flag': ({ name }) => `--${name} in --etcd-extra-args`,
+  variable: () => 'environment variable',
   machine: () => 'machine',
   'node-parts': () => 'machine, its e2d or the network',
   replacement: () => 'another node can replace it',
@@ -57,6 +60,7 @@ const actions: ActionTable = {
   'start-missing': ({ nodes }) => `start ${nodes}`,
   'revive-member': ({ name }) => `start ${name} again, or start e2d on a new machine`,
   'revive-e2d': ({ on }) => `start e2d${where(on) || ' there'}, or give it this node's gossip key`,
+  'revive-supervisor': () => 'start e2d there, or replace the machine',
   'replace-lost': () => 'start a replacement for each lost node, with the same options',
   'await-replacement': ({ after }) => `if it is still down in ${after}, a new node can replace it`,
   'add-nodes': ({ count }) =>
@@ -76,6 +80,7 @@ const actions: ActionTable = {
   'speed-up-disk': () => 'stop other I/O on that disk, or move etcd to a faster one',
   'replace-disk': ({ of }) =>
     of === undefined ? 'mount an empty disk in its place' : `give ${of} an empty disk`,
+  'separate-data': () => 'start this node with an empty --data-dir (and --state-dir)',
   'discard-copy': () => 'wipe this machine or switch it off',
   'attach-disk': ({ on }) =>
     on ? 'attach the original disks again' : 'attach the disk that this machine used last',
@@ -87,6 +92,7 @@ const actions: ActionTable = {
   'change-etcd': ({ version }) => `run ${e2d(['cluster', 'set', '--etcd-version', version])}`,
   'install-etcd': ({ version, restart }) =>
     words`run ${e2d(['etcd', 'install', '--version', version])} here${restart ? [', and ', { action: 'restart' }] : ''}`,
+  'reinstall-etcd': ({ version }) => `install etcd ${version} again, or complete the upgrade`,
   'repair-etcd-cache': () => 'set --etcd-cache-dir to a writable directory',
 
   'renew-certificate': ({ args }) =>

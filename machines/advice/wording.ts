@@ -5,14 +5,17 @@ interface Target {
 
 interface Disk {
   /** The name of the disk's node. Absent for the node that reports. */
-  readonly of?: string;
+  readonly of?: string | undefined;
 }
 
 /** Names and descriptions, which are not capitalized at the start of a sentence. */
 interface Terms {
   option: { readonly name: string; readonly value?: string; readonly spelling?: string };
   options: { readonly names: readonly string[] };
+  'command-option': { readonly name: string };
+  'version-option': object;
   'etcd-flag': { readonly name: string };
+  variable: object;
   machine: object;
   /** The parts that may have failed when a node does not respond. */
   'node-parts': object;
@@ -30,7 +33,7 @@ interface Terms {
   'etcd-flag-command': { readonly name: string; readonly value: string | number };
   'etcdctl-command': { readonly args: readonly string[] };
   'service-command': { readonly verb: 'start' | 'stop' | 'restart' };
-  'how-to-start': object;
+  'how-to-start': Target;
   'outside-helm': { readonly text: Wording };
 }
 
@@ -58,6 +61,7 @@ interface Actions {
   'start-missing': { readonly nodes: string };
   'revive-member': { readonly name: string };
   'revive-e2d': Target;
+  'revive-supervisor': object;
   'replace-lost': object;
   'await-replacement': { readonly after: string };
   'add-nodes': { readonly count?: number };
@@ -75,6 +79,7 @@ interface Actions {
   remount: object;
   'speed-up-disk': object;
   'replace-disk': Disk;
+  'separate-data': object;
   'discard-copy': object;
   'attach-disk': Target;
 
@@ -83,6 +88,7 @@ interface Actions {
   /** Move a running cluster to this version. */
   'change-etcd': { readonly version: string };
   'install-etcd': { readonly version: string; readonly restart?: boolean };
+  'reinstall-etcd': { readonly version: string };
   'repair-etcd-cache': object;
 
   'renew-certificate': { readonly args?: readonly string[] };
@@ -131,6 +137,11 @@ export function joinWords(parts: readonly Part[], separator = ''): Wording {
 /** An option of the daemon: its flag, or the chart's value. */
 export function option(name: string, value?: string | number): Step<'option'> {
   return { action: 'option', name, ...(value !== undefined && { value: String(value) }) };
+}
+
+/** An option in a message that comes from the daemon, and also from commands with that flag. */
+export function commandOption(name: string): Step {
+  return { action: 'command-option', name };
 }
 
 export const machine: Step = { action: 'machine' };

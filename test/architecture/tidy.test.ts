@@ -73,8 +73,8 @@ const READS_OUTSIDE_TEXT = [
   'src/cluster/restore/offline/tool-failure.ts',
   'src/cluster/rolling-restart/preflight/try-flags.ts',
 ];
-/** These only reword or wrap finished output. */
-const FORMATS_OUTPUT = ['src/cli/container/chart-advice.ts', 'src/cli/inspect/screen.ts'];
+/** This only wraps finished output. */
+const FORMATS_OUTPUT = ['src/cli/inspect/screen.ts'];
 
 describe('the code', () => {
   test('has no long functions', () => {

@@ -1,5 +1,6 @@
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { sanitize, truncateText } from '../../base/errors/sanitize.ts';
+import { say } from '../../base/errors/say.ts';
 
 /** The kinds of backup store problem. Each has its own error code. */
 export type StoreProblem =
@@ -39,7 +40,7 @@ const problems: Readonly<Record<StoreProblem, ProblemDescription>> = {
   denied: {
     code: 'E2D_STORE_DENIED',
     is: 'access denied',
-    remedy: 'Give e2d the credentials or file ownership to list, read and write there.',
+    remedy: say`${{ action: 'grant-store-access' }}.`,
   },
   missing: {
     code: 'E2D_STORE_MISSING',

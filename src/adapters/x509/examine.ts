@@ -1,8 +1,8 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
-import { shellQuote } from '../../../machines/shell-quote.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
+import { say } from '../../base/errors/say.ts';
 import { binaryFormatOf } from '../../base/files/pem-file.ts';
 import { standardKey } from '../../e2db/tls-options.ts';
 import { chainOf } from './chain.ts';
@@ -342,9 +342,7 @@ function hostProblems(
       sentence:
         `The certificate ${certificate.path} is not valid for ${missing.join(', ')}: ` +
         `${hostsText}.`,
-      remedy:
-        'Reissue it to include these hosts: run ' +
-        `"e2d pki gencerts --hosts ${shellQuote(missing.join(','))}".`,
+      remedy: say`${{ action: 'reissue-certificate', hosts: missing }}.`,
     }),
   ];
 }

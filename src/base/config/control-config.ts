@@ -1,4 +1,6 @@
 import { resolve as resolvePath } from 'node:path';
+import { option } from '../../../machines/advice/wording.ts';
+import { say } from '../errors/say.ts';
 import { hostPort } from './address.ts';
 import { tcpListeners } from './host-of.ts';
 import { type ListenerRequest, resolve } from './hosts.ts';
@@ -31,7 +33,7 @@ export async function decideRemoteControl(
   if (address === undefined) {
     if (apiCa === undefined) return null;
     findings.warnings.push(
-      `${optionLabel('control-ca-cert', origins)} has no effect without --control-addr.`,
+      say`${optionLabel('control-ca-cert', origins)} has no effect without ${option('control-addr')}.`,
     );
     return null;
   }
@@ -44,8 +46,7 @@ export async function decideRemoteControl(
   }
   if (tls === null || caCertFile === undefined) {
     findings.problems.push(
-      `${optionLabel('control-addr', origins)} requires mutual TLS. Set --ca-cert, --server-cert, ` +
-        '--server-key, --peer-cert and --peer-key.',
+      say`${optionLabel('control-addr', origins)} requires mutual TLS. Set ${{ action: 'tls-options' }}.`,
     );
     return null;
   }

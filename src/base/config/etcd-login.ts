@@ -1,5 +1,7 @@
 import { resolve } from 'node:path';
+import { option } from '../../../machines/advice/wording.ts';
 import { textOf } from '../errors/e2d-error.ts';
+import { say } from '../errors/say.ts';
 import { newPasswordProblem, passwordsIn } from '../files/password-file.ts';
 import { decodeText, UnreadableText } from '../files/text.ts';
 import type { HostEnvironment } from './host-environment.ts';
@@ -22,10 +24,13 @@ export function decideLogin(
   ];
   if (user === undefined || file === undefined) {
     if (user !== undefined)
-      findings.problems.push(`${userLabel} is set without --etcd-password-file.`);
-    if (file !== undefined) findings.problems.push(`${fileLabel} is set without --etcd-user.`);
+      findings.problems.push(say`${userLabel} is set without ${option('etcd-password-file')}.`);
+    if (file !== undefined)
+      findings.problems.push(say`${fileLabel} is set without ${option('etcd-user')}.`);
     if (isInitial && user === undefined) {
-      findings.problems.push(`${optionLabel('initial-auth', origins)} is set without --etcd-user.`);
+      findings.problems.push(
+        say`${optionLabel('initial-auth', origins)} is set without ${option('etcd-user')}.`,
+      );
     }
     return {};
   }
@@ -36,7 +41,7 @@ export function decideLogin(
     if (problem !== null) {
       findings.tolerated.push({
         option: 'etcd-password-file',
-        problem: `${fileLabel} "${passwordFile}" is too long for --initial-auth: ${problem}.`,
+        problem: say`${fileLabel} "${passwordFile}" is too long for ${option('initial-auth')}: ${problem}.`,
         effect: 'This node can be a member of an existing cluster, but creates no new one.',
       });
     }

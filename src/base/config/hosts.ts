@@ -1,5 +1,7 @@
 import { isIP } from 'node:net';
+import { machine, option } from '../../../machines/advice/wording.ts';
 import { textOf } from '../errors/e2d-error.ts';
+import { say } from '../errors/say.ts';
 import { isLinkLocal, isLoopback, isUnspecified, parseAddress } from './address.ts';
 import type { HostEnvironment } from './host-environment.ts';
 import { addressesOfName, type NameAddresses } from './name-addresses.ts';
@@ -57,7 +59,7 @@ export async function chooseHost(
     return resolve(optionLabel('client-addr', origins), client, { ...request, findings });
   }
   findings.missing.push(
-    'No active network interface has a non-loopback address. Set --host to the address to use.',
+    say`No active network interface has a non-loopback address. Set ${option('host')} to the address to use.`,
   );
   return undefined;
 }
@@ -100,8 +102,7 @@ export async function resolve(
   if (isLoopback(ip) && !isLoopback(host) && mayHaveRemotePeers(host, values)) {
     // This happens with a wrong /etc/hosts, or while the machine has no other address yet.
     findings.missing.push(
-      `The host "${host}" of ${origin} resolves to the loopback address ${ip}, which other ` +
-        'machines cannot reach.',
+      say`The host "${host}" of ${origin} resolves to the loopback address ${ip}, which other ${machine}s cannot reach.`,
     );
     return undefined;
   }

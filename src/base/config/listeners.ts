@@ -1,3 +1,5 @@
+import { machine } from '../../../machines/advice/wording.ts';
+import { say } from '../errors/say.ts';
 import { formatUrl, hostPort, isLoopback, isUnspecified } from './address.ts';
 import type { Host, ListenerName, ListenerRequest } from './hosts.ts';
 import { chooseHost, listenerNames, literalHost, resolve } from './hosts.ts';
@@ -59,9 +61,9 @@ export async function decideListeners(
   const absentHosts = [...new Set([client, peer, gossip].flatMap(({ absentIps }) => absentIps))];
   if (absentHosts.length > 0) {
     findings.warnings.push(
-      `This node does not listen on ${absentHosts.join(', ')}. Its host name resolves there, but ` +
-        'this machine does not have that address. Correct the name in DNS, or add the address ' +
-        'and restart e2d and etcd.',
+      `This node does not listen on ${absentHosts.join(', ')}. Its host name resolves ` +
+        say`there, but this ${machine} does not have that address. Correct the name in DNS, ` +
+        'or add the address and restart e2d and etcd.',
     );
   }
   const { served, advertised } = schemesOf(request.tls);
@@ -238,19 +240,20 @@ function warnIfExposed(
   const etcdExposed = exposed.some((name) => name !== 'gossip-addr');
   if (etcdExposed && tls === null) {
     warnings.push(
-      'etcd is reachable from other machines without TLS, so anyone who can connect can read ' +
-        'and change all data. Set --ca-cert, --server-cert, --server-key, --peer-cert and ' +
-        '--peer-key.',
+      say`etcd is reachable from other ${machine}s without TLS, so anyone who can connect ` +
+        say`can read and change all data. Set ${{ action: 'tls-options' }}.`,
     );
   }
   for (const name of tls === null ? [] : exposed) {
     if (!exposedOf(name).some(({ scheme }) => scheme === 'http')) continue;
-    warnings.push(`${listeners[name].label} lets other machines connect to etcd without TLS.`);
+    warnings.push(
+      say`${listeners[name].label} lets other ${machine}s connect to etcd without TLS.`,
+    );
   }
   const hasGossipKey = [values['gossip-key-file'], values['ca-key']].some(Boolean);
   if (exposed.includes('gossip-addr') && tls !== null && !hasGossipKey) {
     warnings.push(
-      'Gossip is not encrypted, although TLS is on. Set --gossip-key-file or --ca-key.',
+      say`Gossip is not encrypted, although TLS is on. Set ${{ action: 'gossip-key-options' }}.`,
     );
   }
 }
@@ -272,7 +275,7 @@ function reportLoopbackOnly(
       problem:
         `${optionLabel(name, origins)} uses the loopback address ${listeners[name].advertise.ip}, ` +
         "which peers cannot reach. Use the same host as for this node's other addresses.",
-      effect: 'Until then, only this machine can connect to it.',
+      effect: say`Until then, only this ${machine} can connect to it.`,
     });
   }
 }

@@ -1,4 +1,6 @@
 import { resolve } from 'node:path';
+import { option } from '../../../machines/advice/wording.ts';
+import { say } from '../errors/say.ts';
 import { type Address, isUnspecified } from './address.ts';
 import { throwOnConfigProblems } from './bad-config.ts';
 import { decideRemoteControl } from './control-config.ts';
@@ -302,7 +304,7 @@ function reportLongSocketPath(
     ? optionLabel('state-dir', origins)
     : optionLabel('data-dir', origins);
   problems.push(
-    `${origin} puts the control socket at "${socket}", which exceeds the limit of 107 bytes ` +
-      'for a socket path. Use a shorter --state-dir.',
+    `${origin} puts the control socket at "${socket}", which exceeds the limit of 107 ` +
+      say`bytes for a socket path. Use a shorter ${option('state-dir')}.`,
   );
 }

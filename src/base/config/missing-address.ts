@@ -1,4 +1,6 @@
 import { createServer, isIP } from 'node:net';
+import { machine, option } from '../../../machines/advice/wording.ts';
+import { say } from '../errors/say.ts';
 import { isUnspecified } from './address.ts';
 import { tcpListeners } from './host-of.ts';
 import type { EtcdUrls, NodeConfig } from './node-config.ts';
@@ -15,9 +17,10 @@ export async function missingAddress(config: ListenConfig): Promise<string | nul
   const ip = (await missingEtcdAddress(urls)) ?? (await firstMissing(others));
   if (ip === null) return null;
   return (
-    `Cannot listen on ${ip}, because this machine does not have that address. If that is ` +
-    'permanent, set --host to one of its addresses. Behind NAT, set --listen-client-addr, ' +
-    '--listen-peer-addr and --listen-gossip-addr.'
+    say`Cannot listen on ${ip}, because this ${machine} does not have that address. If ` +
+    say`that is permanent, set ${option('host')} to one of its addresses. Behind NAT, set ` +
+    say`${option('listen-client-addr')}, ${option('listen-peer-addr')} and ` +
+    say`${option('listen-gossip-addr')}.`
   );
 }
 

@@ -1,6 +1,8 @@
 import { resolve } from 'node:path';
+import { option } from '../../../machines/advice/wording.ts';
 import { deadline, subscribe } from '../clock/deadline.ts';
 import { E2dError, textWithRemedy } from '../errors/e2d-error.ts';
+import { say } from '../errors/say.ts';
 import { realPathOf } from '../files/mounts.ts';
 import type { HostEnvironment } from './host-environment.ts';
 import type { RestoreFromConfig, SnapshotConfig } from './node-config.ts';
@@ -31,7 +33,7 @@ export async function decideRestoreFrom(
     optionLabel(name, origins),
   );
   if (!origins.has('restore-from') && point !== 'latest')
-    problems.push(`${pointLabel} also needs --restore-from.`);
+    problems.push(say`${optionLabel('restore-point', origins)} also needs ${option('restore-from')}.`);
   if (isTime(point) && Number.isNaN(Date.parse(point)))
     problems.push(`${pointLabel} ${point} is not a valid time.`);
   if (given === undefined) return null;
@@ -41,7 +43,8 @@ export async function decideRestoreFrom(
     if (await isSameStore(snapshots, decideSnapshots(values, environment), environment.cwd)) {
       problems.push(
         `${label} is this cluster's own backup store. Give a copy its own ` +
-          '--snapshot-backup-url. To restore a lost cluster, remove --restore-from.',
+          say`${option('snapshot-backup-url')}. To restore a lost cluster, remove ` +
+          say`${option('restore-from')}.`,
       );
     }
     return { snapshots, point };

@@ -1,3 +1,5 @@
+import { option } from '../../../machines/advice/wording.ts';
+import { say } from '../errors/say.ts';
 import { formatDuration } from './durations.ts';
 import { extraArgumentProblems, parseExtraArguments } from './extra-arguments.ts';
 import { defaultPorts } from './listeners.ts';
@@ -20,8 +22,8 @@ export function checkRules(
   checkSnapshots(values, origins, findings);
   if (values['aws-lifecycle-hooks'] && values['on-exit'] === 'keep-etcd') {
     findings.problems.push(
-      `${optionLabel('aws-lifecycle-hooks', origins)} must stop etcd before AWS terminates the ` +
-        'instance. Remove --on-exit keep-etcd.',
+      `${optionLabel('aws-lifecycle-hooks', origins)} must stop etcd before AWS ` +
+        say`terminates the instance. Remove ${option('on-exit', 'keep-etcd')}.`,
     );
   }
 }
@@ -35,22 +37,25 @@ function checkSeeds(values: OptionValues, origins: Origins, findings: MutableFin
   if (size > 1 && hasNoPeerSource) {
     if (origins.has('bootstrap-addrs')) return;
     findings.problems.push(
-      `${optionLabel('required-cluster-size', origins)} ${size} needs --bootstrap-addrs (the gossip ` +
-        'address of at least one other node) or --peer-discovery.',
+      `${optionLabel('required-cluster-size', origins)} ${size} needs ` +
+        say`${option('bootstrap-addrs')} (the gossip address of at least one other node) or ` +
+        say`${option('peer-discovery')}.`,
     );
   }
   if (discovery?.some(({ name }) => name === 'do-tags') && !values['do-access-token']) {
     findings.problems.push(
-      `${optionLabel('peer-discovery', origins)} do-tags needs --do-access-token, preferably set as ` +
-        'an environment variable.',
+      `${optionLabel('peer-discovery', origins)} do-tags needs ` +
+        say`${option('do-access-token')}, preferably set as an environment variable.`,
     );
   }
   if (size === 1 && seeds !== undefined) {
     findings.tolerated.push({
       option: 'bootstrap-addrs',
       problem:
-        `${optionLabel('bootstrap-addrs', origins)} lists other nodes, but the cluster size ` +
-        'is 1. Set -n to 3, 5 or 7 on every node, or omit --bootstrap-addrs for a single-node ' +
+        `${optionLabel('bootstrap-addrs', origins)} lists other nodes, but the cluster ` +
+        'size is 1. ' +
+        say`Set ${{ action: 'option', name: 'required-cluster-size', spelling: '-n' }} to 3, ` +
+        say`5 or 7 on every node, or omit ${option('bootstrap-addrs')} for a single-node ` +
         'cluster.',
       effect: `${keepsSizeMessage} A node without data may create a separate cluster.`,
       mayHideCluster: seeds.some(({ host }) => host !== values.host),
@@ -95,8 +100,9 @@ export function checkDiscoveryHasSize(
 ): void {
   if (values['peer-discovery'] === undefined || origins.has('required-cluster-size')) return;
   const problem =
-    `${optionLabel('peer-discovery', origins)} is set, but the cluster size is not. Set -n to 3, 5 ` +
-    'or 7 on every node, or use -n 1 for a single-node cluster.';
+    `${optionLabel('peer-discovery', origins)} is set, but the cluster size is not. ` +
+    say`Set ${{ action: 'option', name: 'required-cluster-size', spelling: '-n' }} to 3, ` +
+    '5 or 7 on every node, or use -n 1 for a single-node cluster.';
   // An existing node's disk may be mounted late, so a node that looks new waits and does not exit.
   if (hasData())
     findings.tolerated.push({ option: 'peer-discovery', problem, effect: keepsSizeMessage });
@@ -112,8 +118,9 @@ function checkHealthTimes(
   const timeoutMs = values['health-check-timeout'];
   if (intervalMs === undefined || intervalMs < timeoutMs) return;
   problems.push(
-    `${optionLabel('health-check-interval', origins)} ${formatDuration(intervalMs)} must be less than ` +
-      `--health-check-timeout, which is ${formatDuration(timeoutMs)}.`,
+    `${optionLabel('health-check-interval', origins)} ${formatDuration(intervalMs)} ` +
+      say`must be less than ${option('health-check-timeout')}, which is ` +
+      `${formatDuration(timeoutMs)}.`,
   );
 }
 

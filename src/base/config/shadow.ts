@@ -1,4 +1,6 @@
 import { relative } from 'node:path';
+import { option } from '../../../machines/advice/wording.ts';
+import { say } from '../errors/say.ts';
 import type { NodeConfig } from './node-config.ts';
 import type { OptionValues } from './options.ts';
 import type { Paths } from './paths.ts';
@@ -22,8 +24,9 @@ export function checkShadow(
 ): void {
   if (!observe || relative(dataDir, stateDir).startsWith('..')) return;
   problems.push(
-    `--observe needs a --state-dir outside ${dataDir}, because it must not write there. For ` +
-      'example, use --state-dir /var/lib/e2d-observe.',
+    say`${option('observe')} needs a ${option('state-dir')} outside ${dataDir}, because ` +
+      say`it must not write there. For example, use ${option('state-dir')} ` +
+      '/var/lib/e2d-observe.',
   );
 }
 

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { commandOption, words } from '../../../machines/advice/wording.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { throwOnConfigProblems } from './bad-config.ts';
 import { configFields } from './fields.ts';
@@ -28,8 +29,7 @@ export function snapshotConfigOf(
   if (config !== null) return config;
   throw new E2dError('No backup store is configured.', {
     code: 'E2D_BAD_CONFIG',
-    remedy:
-      'Set --snapshot-backup-url or E2D_SNAPSHOT_BACKUP_URL to the URL that the nodes or e2d backup use.',
+    remedy: words`Set ${commandOption('snapshot-backup-url')} or E2D_SNAPSHOT_BACKUP_URL to the URL that the nodes or e2d backup use.`,
   });
 }
 

@@ -1,4 +1,6 @@
+import { option } from '../../../machines/advice/wording.ts';
 import { E2dError } from '../errors/e2d-error.ts';
+import { say } from '../errors/say.ts';
 import type { OptionName, OptionValues } from './options.ts';
 import type { MutableFindings } from './raw-values.ts';
 import { snapshotOptionNames, type snapshotOptions } from './snapshot-options.ts';
@@ -39,8 +41,8 @@ export function checkSnapshots(
       findings.tolerated.push({
         option: name,
         problem:
-          `${optionLabel(name, origins)} is set without --snapshot-backup-url, so no ` +
-          'snapshots would be taken. Set a backup store, or remove the option.',
+          say`${optionLabel(name, origins)} is set without ${option('snapshot-backup-url')}, so ` +
+          'no snapshots would be taken. Set a backup store, or remove the option.',
         effect: 'Until then, this node takes no backups.',
       });
       continue;
@@ -80,7 +82,7 @@ function checkEncryption(
   const encryption = optionLabel('snapshot-encryption', origins);
   if (isRequested && !hasKeyFile && values['ca-key'] === undefined) {
     problems.push(
-      `${encryption} needs --ca-key (to derive the key from) or --snapshot-encryption-key-file.`,
+      say`${encryption} needs ${option('ca-key')} (to derive the key from) or ${option('snapshot-encryption-key-file')}.`,
     );
   }
   if (!isRequested && hasKeyFile && origins.has('snapshot-encryption')) {
@@ -108,7 +110,7 @@ function checkPair(
 ): void {
   const [present, missing] = values[pair[0]] === undefined ? [pair[1], pair[0]] : pair;
   if (values[present] === undefined || values[missing] !== undefined) return;
-  findings.problems.push(`${optionLabel(present, origins)} also needs --${missing}.`);
+  findings.problems.push(say`${optionLabel(present, origins)} also needs ${option(missing)}.`);
 }
 
 const spacesOptions = ['do-spaces-key', 'do-spaces-secret'] as const;
@@ -138,7 +140,7 @@ function ineffectiveOptions(
   location: StoreLocation | undefined,
 ): IneffectiveOptions {
   if (values['snapshot-backup-url'] === undefined) {
-    return { names: snapshotOptionNames, condition: 'without --snapshot-backup-url' };
+    return { names: snapshotOptionNames, condition: say`without ${option('snapshot-backup-url')}` };
   }
   if (location?.kind === 'file') {
     return { names: serviceOptions, condition: 'on a file:// backup store' };

@@ -1,7 +1,9 @@
 import { normalize } from 'node:path';
+import { option } from '../../../machines/advice/wording.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { withoutUser } from '../errors/redact-text.ts';
 import { truncateText } from '../errors/sanitize.ts';
+import { say } from '../errors/say.ts';
 
 /** A directory, or the original e2d's single snapshot file. */
 export interface FileLocation {
@@ -138,7 +140,7 @@ function spacesLocation(host: string, path: string, urlError: UrlErrorFactory): 
       throw urlError('has the bucket in the host name', `Use https://${service}/${bucket}${path}.`);
     throw urlError(
       'is not a DigitalOcean Spaces URL',
-      'For other S3-compatible services, use s3://bucket/path with --s3-endpoint.',
+      say`For other S3-compatible services, use s3://bucket/path with ${option('s3-endpoint')}.`,
     );
   }
   const [, bucket = '', key = ''] = /^\/?([^/]*)(.*)$/s.exec(path) ?? [];

@@ -20,9 +20,13 @@ export function nearest(word: string, known: Iterable<string>): string | undefin
 }
 
 /** Returns ` Did you mean X?`, or an empty string. */
-export function didYouMean(word: string, known: Iterable<string>): string {
+export function didYouMean(
+  word: string,
+  known: Iterable<string>,
+  label = (name: string) => name,
+): string {
   const candidate = nearest(word, known);
-  return candidate === undefined ? '' : ` Did you mean ${candidate}?`;
+  return candidate === undefined ? '' : ` Did you mean ${label(candidate)}?`;
 }
 
 /** `dataDir`, `data_dir`, `--data-dir` and `DATA-DIR` are the same word. */

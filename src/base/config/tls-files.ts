@@ -1,5 +1,7 @@
 import { resolve } from 'node:path';
+import { option } from '../../../machines/advice/wording.ts';
 import { textOf } from '../errors/e2d-error.ts';
+import { say } from '../errors/say.ts';
 import type { HostEnvironment } from './host-environment.ts';
 import type { KeyPairFiles, TlsFiles } from './node-config.ts';
 import type { OptionValues } from './options.ts';
@@ -102,18 +104,22 @@ function reportMissing(
     const [cert, key] = [`${role}-cert`, `${role}-key`] as const;
     if (paths.has(cert) === paths.has(key)) continue;
     const [given, missing] = paths.has(cert) ? [cert, key] : [key, cert];
-    problems.push(`${optionLabel(given, origins)} is set without --${missing}.`);
+    problems.push(say`${optionLabel(given, origins)} is set without ${option(missing)}.`);
   }
   const prefix = `${optionLabel(first, origins)} turns on TLS, which also needs`;
   if (!paths.has('ca-cert')) {
-    problems.push(`${prefix} --ca-cert to verify certificates.`);
+    problems.push(say`${prefix} ${option('ca-cert')} to verify certificates.`);
   }
   if (!needsEtcdCertificates) return;
   if (!paths.has('server-cert') && !paths.has('server-key')) {
-    problems.push(`${prefix} --server-cert and --server-key for client connections.`);
+    problems.push(
+      say`${prefix} ${{ action: 'options', names: ['server-cert', 'server-key'] }} for client connections.`,
+    );
   }
   if (!paths.has('peer-cert') && !paths.has('peer-key')) {
-    problems.push(`${prefix} --peer-cert and --peer-key for peer connections.`);
+    problems.push(
+      say`${prefix} ${{ action: 'options', names: ['peer-cert', 'peer-key'] }} for peer connections.`,
+    );
   }
 }
 
@@ -135,8 +141,8 @@ function reportClientAuth(
   }
   if (tls || !values['client-cert-auth'] || !origins.has('client-cert-auth')) return;
   findings.problems.push(
-    `${origin} is set without TLS, so no client certificate would be checked. Also set ` +
-      '--ca-cert, --server-cert, --server-key, --peer-cert and --peer-key.',
+    `${origin} is set without TLS, so no client certificate would be checked. Also ` +
+      say`set ${{ action: 'tls-options' }}.`,
   );
 }
 
@@ -147,8 +153,7 @@ function reportMigration(
   if (values['tls-migration'] === undefined) return;
   if (tlsEnablingOptions.some((option) => paths.has(option))) return;
   findings.problems.push(
-    `${optionLabel('tls-migration', origins)} is set without TLS. Also set --ca-cert, ` +
-      '--server-cert, --server-key, --peer-cert and --peer-key.',
+    say`${optionLabel('tls-migration', origins)} is set without TLS. Also set ${{ action: 'tls-options' }}.`,
   );
 }
 

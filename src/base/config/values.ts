@@ -1,8 +1,11 @@
+import { option } from '../../../machines/advice/wording.ts';
 import { quoteRejected } from '../errors/redact-text.ts';
+import { say } from '../errors/say.ts';
 import { mustBe } from './kinds.ts';
 import type { OptionName, OptionValues } from './options.ts';
 import { optionNames, optionOf } from './options.ts';
 import type { MutableFindings, RawOption } from './raw-values.ts';
+import { originLabel } from './variables.ts';
 
 /** Where each value came from, for messages about combinations of options. */
 export type Origins = ReadonlyMap<OptionName, string>;
@@ -50,7 +53,7 @@ export function readValues(
     if (name === 'snapshot-encryption' && parsed === false) values.isEncryptionTurnedOff = true;
     if (parsed !== undefined) continue;
     const shown = secret || kind.hidesRejected ? '(value hidden)' : quoteRejected(text);
-    findings.problems.push(`${origin} ${shown} ${mustBe(kind, text)}`);
+    findings.problems.push(`${originLabel(origin)} ${shown} ${mustBe(kind, text)}`);
   }
   return { values: values as OptionValues, origins, texts };
 }
@@ -75,7 +78,8 @@ function firstGiven(
   return undefined;
 }
 
-/** Returns an option's name for a message: as the user gave it, or else as a flag. */
+/** Returns an option's name for a message: as the user gave it, or else as a flag or value. */
 export function optionLabel(name: OptionName, origins: Origins): string {
-  return origins.get(name) ?? `--${name}`;
+  const origin = origins.get(name);
+  return origin === undefined ? say`${option(name)}` : originLabel(origin);
 }

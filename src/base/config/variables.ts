@@ -1,8 +1,9 @@
 import { truncateText } from '../errors/sanitize.ts';
+import { say } from '../errors/say.ts';
 import { containerVariables } from './container.ts';
 import { optionNames, optionOf, variableOf } from './options.ts';
 import { type MutableFindings, type RawOption, withoutLineEnd } from './raw-values.ts';
-import { didYouMean } from './suggest.ts';
+import { didYouMean, nearest } from './suggest.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -27,17 +28,21 @@ export function fromVariables(env: Environment, findings: MutableFindings): read
     if (origin === undefined) continue;
     given.push({ option, origin, text: textOf(origin) });
     if (origin !== variables[0])
-      findings.warnings.push(deprecationWarning(origin, variables[0] ?? ''));
+      findings.warnings.push(
+        deprecationWarning(originLabel(origin), originLabel(variableOf(option))),
+      );
   }
   for (const variable of Object.keys(env)) {
     if (!variable.startsWith('E2D_') || known.has(variable) || ofContainer.has(variable)) continue;
-    const suggestion = kubernetesVariable.test(variable) ? '' : didYouMean(variable, known);
-    const message = `${truncateText(variable, 80)} is not a known environment variable`;
+    const suggestion = kubernetesVariable.test(variable)
+      ? ''
+      : didYouMean(variable, known, originLabel);
+    const message = say`${originLabel(truncateText(variable, 80))} is not a known ${{ action: 'variable' }}`;
     if (suggestion === '') findings.warnings.push(`${message} and is ignored.`);
     else {
       const [problem, effect] = [`${message}.${suggestion}`, 'It is ignored.'];
       const mayHideCluster = /BACKUP_URL|RESTORE_FROM|CLUSTER_SIZE|DATA_DIR|CONFIG/.test(
-        suggestion,
+        nearest(variable, known) ?? '',
       );
       findings.tolerated.push({
         option: variable,
@@ -49,6 +54,13 @@ export function fromVariables(env: Environment, findings: MutableFindings): read
     }
   }
   return given;
+}
+
+/** Names the origin of a value in a message. The Helm chart sets variables from its own values. */
+export function originLabel(origin: string): string {
+  if (!origin.startsWith('E2D_')) return origin;
+  const name = origin.slice('E2D_'.length).toLowerCase().replaceAll('_', '-');
+  return say`${{ action: 'option', name, spelling: origin }}`;
 }
 
 export function deprecationWarning(old: string, current: string): string {

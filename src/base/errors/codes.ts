@@ -1,11 +1,12 @@
+import { machine, option, outsideHelm, setOptions } from '../../../machines/advice/wording.ts';
 import { adoptionCodes } from './adoption-codes.ts';
 import type { CodeMeaning } from './code-meaning.ts';
 import { controlCodes } from './control-codes.ts';
 import { dataCodes } from './data-codes.ts';
 import { etcdCodes } from './etcd-codes.ts';
-import { howToStart } from './how-to-start.ts';
 import { pkiCodes } from './pki-codes.ts';
 import { clusterRequestCodes } from './request-codes.ts';
+import { say } from './say.ts';
 import { snapshotCodes } from './snapshot-codes.ts';
 import { storeCodes } from './store-codes.ts';
 import { tlsCodes } from './tls-codes.ts';
@@ -13,14 +14,14 @@ import { tlsCodes } from './tls-codes.ts';
 const meanings: Readonly<Record<string, CodeMeaning>> = {
   E2D_ADDRESS_LOST: {
     exit: 1,
-    sentence: 'This machine no longer has the address that it had when e2d started.',
+    sentence: say`This ${machine} no longer has the address that it had when e2d started.`,
     remedy: 'Restart e2d, unless a supervisor does so. It then uses the current address.',
   },
   ...adoptionCodes,
   E2D_ALREADY_RUNNING: {
     exit: 1,
     sentence: 'Another e2d is using the state directory.',
-    remedy: 'Stop it, or give each node its own --data-dir and --state-dir.',
+    remedy: say`Stop it, or give each node its own ${option('data-dir')} and ${option('state-dir')}.`,
   },
   E2D_ANNOUNCEMENT_TOO_LONG: {
     exit: 1,
@@ -51,7 +52,7 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
   E2D_BAD_ETCD_ARGS: {
     exit: 2,
     sentence: 'The extra etcd arguments are malformed, or set a flag that e2d manages.',
-    remedy: 'Correct --etcd-extra-args.',
+    remedy: say`Correct ${option('etcd-extra-args')}.`,
   },
   E2D_BAD_USER: {
     exit: 2,
@@ -84,7 +85,7 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
   ...etcdCodes,
   E2D_DISCOVERY: {
     exit: 1,
-    sentence: 'A --peer-discovery source failed to list the peers.',
+    sentence: say`A ${option('peer-discovery')} source failed to list the peers.`,
     remedy: 'Fix the cause that the message names. e2d retries automatically.',
   },
   E2D_DISK: {
@@ -95,7 +96,7 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
   E2D_DISK_FULL: {
     exit: 1,
     sentence: 'There is not enough disk space for the restore or restore test.',
-    remedy: 'Free disk space, for example by deleting old data that was moved aside.',
+    remedy: say`${{ action: 'enlarge-disk' }}, or delete old data that was moved aside.`,
   },
   E2D_FAILED: {
     exit: 1,
@@ -105,14 +106,14 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
   E2D_FOREIGN_ETCD: {
     exit: 1,
     sentence: 'An etcd that does not belong to this node is using the data directory.',
-    remedy: 'Stop that etcd, or start e2d with the same --name as that etcd.',
+    remedy: say`Stop that etcd${outsideHelm(', or start e2d with the same --name as that etcd')}.`,
   },
   E2D_GOSSIP_ADDR: {
     exit: 1,
     sentence: 'Cannot listen on the gossip address.',
     remedy:
-      'Stop the process that uses the port, or change the port in --gossip-addr and in the ' +
-      "other nodes' --bootstrap-addrs.",
+      'Stop the process that uses the port, or change the port in ' +
+      say`${option('gossip-addr')} and in the other nodes' ${option('bootstrap-addrs')}.`,
   },
   E2D_GOSSIP_KEY: {
     exit: 1,
@@ -123,7 +124,7 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
   E2D_HTTP_ADDR: {
     exit: 1,
     sentence: 'Cannot listen on the address for metrics and health checks.',
-    remedy: 'Set --http-addr to a local address with a free port.',
+    remedy: say`Set ${option('http-addr')} to a local address with a free port.`,
   },
   E2D_IDENTITY_CHANGED: {
     exit: 1,
@@ -178,13 +179,13 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
       'The Kubernetes service has a selector, belongs to another cluster, or is in a namespace ' +
       'that does not exist.',
     remedy:
-      'Set --k8s-endpoints to a dedicated service without a selector, in an existing ' +
-      'namespace. e2d creates the service if it is missing.',
+      say`Set ${option('k8s-endpoints')} to a dedicated service without a selector, in an ` +
+      'existing namespace. e2d creates the service if it is missing.',
   },
   E2D_LAST_MEMBER: {
     exit: 1,
     sentence: 'The only member of a cluster cannot leave.',
-    remedy: 'Run "e2d cluster set --size 3" to add members first.',
+    remedy: say`Run "${{ action: 'resize-command', size: 3 }}" to add members first.`,
   },
   E2D_LOG_DAMAGED: {
     exit: 2,
@@ -236,8 +237,8 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
     exit: 1,
     sentence: 'No e2d is running with this state directory.',
     remedy:
-      `Start it with ${howToStart}. If it is running, pass the --config or --data-dir that it ` +
-      'uses, and check its log for what it is waiting for.',
+      say`Start it with ${{ action: 'how-to-start' }}.` +
+      say`${outsideHelm(' If it is running, pass the --config or --data-dir that it uses, and check its log for what it is waiting for.')}`,
   },
   E2D_NO_ENDPOINTS: {
     exit: 1,
@@ -257,7 +258,7 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
   E2D_NO_STORE: {
     exit: 1,
     sentence: 'The node has no backup store configured.',
-    remedy: 'Start e2d with --snapshot-backup-url.',
+    remedy: say`${setOptions(option('snapshot-backup-url'), { verb: 'start' })}.`,
   },
   E2D_NO_SUCH_ENTRY: {
     exit: 2,
@@ -303,9 +304,8 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
   },
   E2D_RESTORE_FAILED: {
     exit: 1,
-    sentence:
-      'A snapshot could not be restored or verified on this machine. It may still be intact.',
-    remedy: 'Fix the cause on this machine and try again.',
+    sentence: say`A snapshot could not be restored or verified on this ${machine}. It may still be intact.`,
+    remedy: say`Fix the cause on this ${machine} and try again.`,
   },
   E2D_RESTORE_REFUSED: {
     exit: 1,
@@ -314,7 +314,7 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
   },
   E2D_RESTORE_SOURCE: {
     exit: 1,
-    sentence: 'The source of --restore-from cannot be restored.',
+    sentence: say`The source of ${option('restore-from')} cannot be restored.`,
     remedy: 'Fix the reported problem. The node waits, and keeps trying.',
   },
   E2D_RESTORE_UNFINISHED: {
@@ -342,7 +342,7 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
   E2D_STATE_DIR: {
     exit: 1,
     sentence: 'The state directory, or a file in it, belongs to another user.',
-    remedy: 'Use a --state-dir that belongs only to the user that runs e2d.',
+    remedy: say`Use a ${option('state-dir')} that belongs only to the user that runs e2d.`,
   },
   ...storeCodes,
   ...clusterRequestCodes,

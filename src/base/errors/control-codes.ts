@@ -1,11 +1,13 @@
+import { option } from '../../../machines/advice/wording.ts';
 import type { CodeMeaning } from './code-meaning.ts';
+import { say } from './say.ts';
 
 /** The error codes for requests to a running node. */
 export const controlCodes = {
   E2D_CONTROL_ADDR: {
     exit: 1,
     sentence: 'Cannot listen on the admin API address.',
-    remedy: 'Set --control-addr to a local address with a free port.',
+    remedy: say`Set ${option('control-addr')} to a local address with a free port.`,
   },
   E2D_CONTROL_DENIED: {
     exit: 1,
@@ -37,7 +39,7 @@ export const controlCodes = {
   E2D_CONTROL_SOCKET: {
     exit: 1,
     sentence: 'The control socket cannot be created.',
-    remedy: 'Choose a --state-dir with a shorter path that this user can write to.',
+    remedy: say`Choose a ${option('state-dir')} with a shorter path that this user can write to.`,
   },
   E2D_CONTROL_TIMEOUT: {
     exit: 1,

@@ -1,4 +1,5 @@
 import type { CodeMeaning } from './code-meaning.ts';
+import { say } from './say.ts';
 
 /** The error codes about data: the data dir, and the tables of applications. */
 export const dataCodes: Readonly<Record<string, CodeMeaning>> = {
@@ -58,6 +59,6 @@ export const dataCodes: Readonly<Record<string, CodeMeaning>> = {
   E2D_RESET_REFUSED: {
     exit: 1,
     sentence: 'A reset was refused: the node or its cluster is running, or the lineage is wrong.',
-    remedy: 'Run "e2d node leave" and stop e2d on this node, or stop e2d on every member.',
+    remedy: say`Run "e2d node leave" and ${{ action: 'stop' }}, or ${{ action: 'stop', on: 'every member' }}.`,
   },
 };

@@ -1,14 +1,13 @@
 import { E2dError, textOf } from './e2d-error.ts';
+import { say } from './say.ts';
 
-/** The remedy for `EROFS`. systemd's `ProtectSystem=` makes most paths read-only for a service. */
-export const readOnlyRemedy =
-  'Remount the disk read-write. If e2d is a systemd service, also run "systemctl edit e2d" and ' +
-  'add the directory to ReadWritePaths= under [Service]. Then restart e2d.';
+/** The remedy for `EROFS`. */
+export const readOnlyRemedy = say`${{ action: 'remount' }}.`;
 
 /** Remedies, by errno name, for errors that last until a disk, a permission or a limit is fixed. */
 const remedies: Readonly<Record<string, string>> = {
-  ENOSPC: 'Free space on that disk.',
-  EDQUOT: 'Free space on that disk, or raise the quota of the user that runs e2d.',
+  ENOSPC: say`${{ action: 'free-space' }}.`,
+  EDQUOT: say`${{ action: 'free-space' }}, or raise the quota of the user that runs e2d.`,
   EROFS: readOnlyRemedy,
   EIO: 'Check the disk. Run "dmesg" to see the kernel\'s errors.',
   EMFILE: 'Raise the open file limit for e2d ("ulimit -n", or LimitNOFILE= in systemd).',

@@ -1,21 +1,23 @@
+import { option } from '../../../machines/advice/wording.ts';
 import type { CodeMeaning } from './code-meaning.ts';
+import { say } from './say.ts';
 
 /** The error codes about etcd's process and binaries. */
 export const etcdCodes: Readonly<Record<string, CodeMeaning>> = {
   E2D_ETCD_BIN_DIR: {
     exit: 1,
-    sentence: 'The --etcd-bin-dir directory has no etcd that e2d can run.',
-    remedy: 'Use a directory with etcd and etcdctl 3.5 to 3.7, or omit --etcd-bin-dir.',
+    sentence: say`The ${option('etcd-bin-dir')} directory has no etcd that e2d can run.`,
+    remedy: say`Use a directory with etcd and etcdctl 3.5 to 3.7, or omit ${option('etcd-bin-dir')}.`,
   },
   E2D_ETCD_CACHE: {
     exit: 1,
     sentence: 'etcd cannot be written to the cache directory.',
-    remedy: 'Set --etcd-cache-dir to a writable directory.',
+    remedy: say`${{ action: 'repair-etcd-cache' }}.`,
   },
   E2D_ETCD_CHECKSUM: {
     exit: 1,
     sentence: 'A downloaded or cached etcd archive does not have the expected checksum.',
-    remedy: 'Try again. If it still fails, check the checksum, --etcd-releases-url and any proxy.',
+    remedy: say`Try again. If it still fails, check the checksum, ${option('etcd-releases-url')} and any proxy.`,
   },
   E2D_ETCD_FAILED: {
     exit: 1,
@@ -25,12 +27,12 @@ export const etcdCodes: Readonly<Record<string, CodeMeaning>> = {
   E2D_ETCD_NOT_FOUND: {
     exit: 1,
     sentence: 'No usable etcd binary was found, and none could be installed.',
-    remedy: 'Install etcd and set --etcd-bin-dir, or set --etcd-releases-url to a mirror.',
+    remedy: say`Install etcd and set ${option('etcd-bin-dir')}, or set ${option('etcd-releases-url')} to a mirror.`,
   },
   E2D_ETCD_RELEASES_URL: {
     exit: 2,
     sentence: 'The address of the etcd release mirror is not an HTTP or HTTPS URL.',
-    remedy: 'Correct --etcd-releases-url, or omit it.',
+    remedy: say`Correct ${option('etcd-releases-url')}, or omit it.`,
   },
   E2D_ETCD_START: {
     exit: 1,
@@ -49,9 +51,9 @@ export const etcdCodes: Readonly<Record<string, CodeMeaning>> = {
   },
   E2D_WRONG_PASSWORD: {
     exit: 2,
-    sentence: 'etcd rejected --etcd-user or its password.',
+    sentence: say`etcd rejected ${option('etcd-user')} or its password.`,
     remedy:
-      'Check --etcd-user and the file in --etcd-password-file. After a restore, add the password ' +
-      'from the time of the backup as a second line.',
+      say`Check ${option('etcd-user')} and ${{ action: 'password-file' }}. After a restore, ` +
+      'add the password from the time of the backup as a second line.',
   },
 };

@@ -1,3 +1,4 @@
+import { commandOption, words } from '../../../machines/advice/wording.ts';
 import { E2dError } from './e2d-error.ts';
 
 /** Creates the error for corrupt stored data. `reason` completes the message after a colon. */
@@ -12,9 +13,7 @@ export function corruptError(reason: string, cause?: unknown): E2dError {
 export function snapshotKeyError(message: string): E2dError {
   return new E2dError(message, {
     code: 'E2D_SNAPSHOT_KEY',
-    remedy:
-      'Pass its key with --snapshot-encryption-key-file or --ca-key, and any further keys with ' +
-      '--snapshot-decryption-key-file.',
+    remedy: words`Pass its key with ${commandOption('snapshot-encryption-key-file')} or --ca-key, and any further keys with ${commandOption('snapshot-decryption-key-file')}.`,
   });
 }
 

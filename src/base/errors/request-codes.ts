@@ -1,4 +1,6 @@
+import { option } from '../../../machines/advice/wording.ts';
 import type { CodeMeaning } from './code-meaning.ts';
+import { say } from './say.ts';
 
 /** The error codes for requests to a running cluster. */
 export const clusterRequestCodes = {
@@ -9,7 +11,7 @@ export const clusterRequestCodes = {
   },
   E2D_ONLY_OBSERVES: {
     exit: 2,
-    sentence: 'The node is in observe mode (--observe), so it makes no changes.',
+    sentence: say`The node is in observe mode (${option('observe')}), so it makes no changes.`,
     remedy: 'Use the manager that runs this etcd, or etcdctl.',
   },
   E2D_PREFLIGHT_FAILED: {

@@ -1,4 +1,6 @@
+import { commandOption, machine } from '../../../machines/advice/wording.ts';
 import type { CodeMeaning } from './code-meaning.ts';
+import { say } from './say.ts';
 
 /** The error codes about snapshots. */
 export const snapshotCodes: Readonly<Record<string, CodeMeaning>> = {
@@ -33,11 +35,11 @@ export const snapshotCodes: Readonly<Record<string, CodeMeaning>> = {
   E2D_SNAPSHOT_KEY: {
     exit: 1,
     sentence: "The snapshot's encryption key is missing or unusable.",
-    remedy: "Pass its cluster's key with --ca-key or --snapshot-encryption-key-file.",
+    remedy: say`Pass its cluster's key with --ca-key or ${commandOption('snapshot-encryption-key-file')}.`,
   },
   E2D_SNAPSHOT_NEWER: {
     exit: 1,
-    sentence: 'The snapshot is from a newer etcd version than the one on this machine.',
+    sentence: say`The snapshot is from a newer etcd version than the one on this ${machine}.`,
     remedy: "Use an etcd version at least as new as the snapshot's.",
   },
   E2D_SNAPSHOT_UNCONFIRMED: {

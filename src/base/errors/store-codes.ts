@@ -1,4 +1,6 @@
+import { commandOption } from '../../../machines/advice/wording.ts';
 import type { CodeMeaning } from './code-meaning.ts';
+import { say } from './say.ts';
 
 /** The error codes about the backup store. */
 export const storeCodes = {
@@ -10,7 +12,7 @@ export const storeCodes = {
   E2D_STORE_DENIED: {
     exit: 1,
     sentence: 'The backup store denied access.',
-    remedy: 'Give e2d credentials or file permissions to list, read and write there.',
+    remedy: say`${{ action: 'grant-store-access' }}.`,
   },
   E2D_STORE_EXISTS: {
     exit: 1,
@@ -35,7 +37,7 @@ export const storeCodes = {
   E2D_STORE_MISSING: {
     exit: 1,
     sentence: 'The bucket, directory or object does not exist.',
-    remedy: 'Correct --snapshot-backup-url, or create the bucket or directory.',
+    remedy: say`Correct ${commandOption('snapshot-backup-url')}, or create the bucket or directory.`,
   },
   E2D_STORE_STRANGE: {
     exit: 1,

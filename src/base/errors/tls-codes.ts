@@ -1,4 +1,6 @@
+import { outsideHelm } from '../../../machines/advice/wording.ts';
 import type { CodeMeaning } from './code-meaning.ts';
+import { say } from './say.ts';
 
 /** The error codes about TLS between the parts of a cluster. */
 export const tlsCodes = {
@@ -15,7 +17,7 @@ export const tlsCodes = {
   E2D_TLS_OUT_OF_DATE: {
     exit: 1,
     sentence: 'One or more certificates have expired or are not valid yet.',
-    remedy: 'Run "e2d pki renew" or correct the clock, then start e2d again.',
+    remedy: say`${{ action: 'renew-certificate' }} or correct the clock${outsideHelm(', then start e2d again')}.`,
   },
   E2D_TLS_REFUSED: {
     exit: 1,

@@ -1,12 +1,13 @@
 import { existsSync, statfsSync } from 'node:fs';
 import { createConnection, type Socket } from 'node:net';
 import { dirname, isAbsolute } from 'node:path';
+import { outsideHelm, words } from '../../../machines/advice/wording.ts';
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import { systemClock } from '../../base/clock/clock.ts';
 import { defaultControlPort } from '../../base/config/control-config.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
-import { howToStart } from '../../base/errors/how-to-start.ts';
 import { truncateText } from '../../base/errors/sanitize.ts';
+import { say } from '../../base/errors/say.ts';
 import type { LaunchPlan } from '../../cluster/local-member/host.ts';
 import type { RestoreReceipt } from '../../cluster/restore/receipt.ts';
 import { toWireRequest } from '../../node/admin-api/wire-request.ts';
@@ -198,9 +199,7 @@ async function exitedError(
   return new E2dError(`e2d is not running with this state directory (${directory}): ${ended}`, {
     code: 'E2D_NOT_RUNNING',
     // A start that fails on its configuration has no state directory to record the failure in.
-    remedy:
-      `${prefix}Start it again with ${howToStart}. If you already tried that, see the e2d log ` +
-      'for the reason that it failed.',
+    remedy: words`${prefix}Start it again with ${{ action: 'how-to-start' }}. If you already tried that, see the e2d log for the reason that it failed.`,
     cause,
   });
 }
@@ -214,8 +213,8 @@ function fullDiskHint(stateDir: string): string {
     return '';
   }
   return (
-    `The disk of ${stateDir} is full, so e2d may be running without its socket. Free space on ` +
-    'that disk first, and check whether e2d runs. '
+    `The disk of ${stateDir} is full, so e2d may be running without its ` +
+    say`socket. ${{ action: 'free-space' }} first, and check whether e2d runs. `
   );
 }
 
@@ -228,9 +227,9 @@ function socketError(socketPath: string, cause: NodeJS.ErrnoException): E2dError
         {
           code: 'E2D_NOT_RUNNING',
           remedy:
-            fullDiskHint(dirname(socketPath)) +
-            `Start it with ${howToStart}. If e2d is running, pass its --config or ` +
-            '--data-dir to this command. If it is still starting, check its log.',
+            `${fullDiskHint(dirname(socketPath))}Start it ` +
+            say`with ${{ action: 'how-to-start' }}.${outsideHelm(' If e2d is running, pass its --config or --data-dir to this command.')} ` +
+            'If it is still starting, check its log.',
           cause,
         },
       );
@@ -238,8 +237,8 @@ function socketError(socketPath: string, cause: NodeJS.ErrnoException): E2dError
       return new NoSocketError(`The e2d that created ${socketPath} is no longer running.`, {
         code: 'E2D_NOT_RUNNING',
         remedy:
-          `Start it again with ${howToStart}. etcd may still be running. If you already ` +
-          'restarted e2d, check its log for a blocker such as a full disk.',
+          say`Start it again with ${{ action: 'how-to-start' }}. etcd may still be running. If ` +
+          'you already restarted e2d, check its log for a blocker such as a full disk.',
         cause,
       });
     case 'EACCES':

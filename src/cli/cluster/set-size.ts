@@ -13,6 +13,7 @@ import {
 import { systemClock } from '../../base/clock/clock.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
+import { say } from '../../base/errors/say.ts';
 import { enforcePreflight } from '../../base/preflight/enforce.ts';
 import { standingBy } from '../../cluster/membership/standby-nodes.ts';
 import { probeCluster } from '../../cluster/membership/transfer-leadership.ts';
@@ -81,12 +82,7 @@ function describeSizePlan({ members, margin, steps }: SizePlan): readonly string
   return [
     now,
     ...steps.map((step, at) => `  ${at + 1}. ${describeStep(step)}`),
-    ...(missing === 0
-      ? []
-      : [
-          `Start e2d on ${countOf(missing, 'more machine')}, with --bootstrap-addrs set to a ` +
-            'node of this cluster.',
-        ]),
+    ...(missing === 0 ? [] : [say`${{ action: 'add-nodes', count: missing }}.`]),
   ];
 }
 
@@ -107,8 +103,8 @@ function waitForSize(size: number, call: ClusterCall, keep: KeptNames): Promise<
     interrupted: {
       message: 'Stopped waiting. The resize continues in the background.',
       remedy:
-        'Run "e2d cluster show" to see the progress. To cancel, run "e2d cluster set --size" ' +
-        'with the old size.',
+        'Run "e2d cluster show" to see the progress. To cancel, run ' +
+        say`"${{ action: 'resize-command', size: 'N' }}" with the old size.`,
     },
   });
 }
@@ -145,7 +141,7 @@ function missingNode(
   if (standingBy(report, members, record).length > 0) return null;
   return blocker(
     `The cluster has ${members.length} of ${size} members, and no node is ready to join.`,
-    'Start e2d on another machine, with --bootstrap-addrs set to a node of this cluster.',
+    say`${{ action: 'add-nodes' }}.`,
   );
 }
 

@@ -1,6 +1,6 @@
 import type { EtcdSettings } from '../../../machines/desired-state.ts';
 import { givenChecksum } from '../../adapters/etcd/binaries/expected-checksum.ts';
-import { chartPodOf } from '../../base/config/container.ts';
+import { platformOf } from '../../base/errors/say.ts';
 import type { Invocation } from '../command.ts';
 import { countOf } from '../output/amounts.ts';
 import { commandFlag, refuseBadFlags, usageError } from '../own-flags.ts';
@@ -31,7 +31,7 @@ export async function run(invocation: Invocation): Promise<number> {
       invocation,
     );
   }
-  if (size !== undefined && chartPodOf(process.env) !== null) {
+  if (size !== undefined && platformOf(process.env).kind === 'helm') {
     invocation.terminal.err(
       'Warning: this adds or deletes no pods, and the next "helm upgrade" undoes it. To resize ' +
         'permanently, upgrade the release with another replicaCount.\n',

@@ -1,3 +1,4 @@
+import { outsideHelm, words } from '../../../machines/advice/wording.ts';
 import { blocker, type Finding } from '../../../machines/preflight/finding.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 import { adviceText } from '../../../machines/remedy.ts';
@@ -7,6 +8,7 @@ import { lockKey } from '../../adapters/etcd/e2d-keys/keys.ts';
 import { type Clock, systemClock } from '../../base/clock/clock.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
+import { say } from '../../base/errors/say.ts';
 import { parseHolder } from '../../cluster/membership/membership-lock.ts';
 import { pauseUntilProgress } from '../client/await-progress.ts';
 import type { ClusterCall } from './cluster-session.ts';
@@ -146,7 +148,7 @@ export function unmanagedMember(report: StatusReport | null, leaving?: string): 
   if (names.length === 0) return null;
   return blocker(
     `e2d does not run on ${names.join(', ')}, or is unreachable.`,
-    'Start e2d there, or replace the machine. If something else manages that etcd, run "e2d adopt" there.',
+    say`${{ action: 'revive-supervisor' }}.${outsideHelm(words` If something else manages that etcd, ${{ action: 'run', args: ['adopt'], on: 'that node' }}.`)}`,
   );
 }
 

@@ -1,6 +1,6 @@
 import { systemClock } from '../../base/clock/clock.ts';
 import { anySignal, deadline } from '../../base/clock/deadline.ts';
-import { chartPodOf, isInContainer } from '../../base/config/container.ts';
+import { isInContainer } from '../../base/config/container.ts';
 import { type HostEnvironment, realHostEnvironment } from '../../base/config/host-environment.ts';
 import {
   type CommandLine,
@@ -14,6 +14,7 @@ import { redactedConfig } from '../../base/config/redact.ts';
 import { fromVariables } from '../../base/config/variables.ts';
 import { explainDiskError } from '../../base/errors/disk-errors.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { platformOf } from '../../base/errors/say.ts';
 import type { Log } from '../../base/log/create-log.ts';
 import { watchForDeletedMount } from '../../cluster/disk/deleted-mount.ts';
 import { NodeControl } from '../../node/control.ts';
@@ -148,7 +149,7 @@ async function openLog(
   complete: (text: string) => string,
 ): Promise<Log> {
   const { createLog } = await import('../../base/log/create-log.ts');
-  const completesAll = chartPodOf(process.env) !== null;
+  const completesAll = platformOf(process.env).kind === 'helm';
   return createLog({ level: logLevel, format: logFormat, complete, completesAll });
 }
 

@@ -1,9 +1,11 @@
+import { option } from '../../../machines/advice/wording.ts';
 import type { HostEnvironment } from '../../base/config/host-environment.ts';
 import { type CommandLine, examineConfig } from '../../base/config/load-config.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import type { MutableFindings } from '../../base/config/raw-values.ts';
 import { E2dError, textWithRemedy } from '../../base/errors/e2d-error.ts';
 import { truncateText } from '../../base/errors/sanitize.ts';
+import { say } from '../../base/errors/say.ts';
 import { loadNodeConfig } from '../load-node-config.ts';
 import { riskWarnings } from './risks.ts';
 import { effectiveSettings, type Setting } from './settings.ts';
@@ -68,7 +70,7 @@ export async function checkConfig(
 
 /** Returns an error as `e2d config check` shows it. */
 export function configErrorText({ kind, message }: ConfigError): string {
-  return kind === 'rejected-flag' ? `${message} Correct --etcd-extra-args.` : message;
+  return kind === 'rejected-flag' ? say`${message} Correct ${option('etcd-extra-args')}.` : message;
 }
 
 /** Like `checkConfig`, but equivalent valid files give the same report: only errors name lines. */

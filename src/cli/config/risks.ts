@@ -7,6 +7,7 @@ import { isLoopback } from '../../base/config/address.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { parseStoreUrl } from '../../base/config/store-url.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import { flagProblems } from '../../cluster/local-member/flag-problems.ts';
 
 /** Warns about valid setups that put data at risk. A start does not, as they may be deliberate. */
@@ -62,8 +63,9 @@ function gossipRisk({ gossip, gossipKeyFile, caKeyFile, tls, requiredSize }: Nod
   // A single node does not gossip until its cluster grows. With TLS, a start already warns.
   if (!isPublic && (requiredSize === 1 || tls !== null)) return null;
   return (
-    `Gossip is not encrypted on the ${isPublic ? 'public ' : ''}address ${host}, so anyone who ` +
-    'can reach it can pose as a node. Set --gossip-key-file or --ca-key.'
+    `Gossip is not encrypted on the ${isPublic ? 'public ' : ''}address ${host}, so ` +
+    'anyone who can reach it can pose as a node. ' +
+    say`Set ${{ action: 'gossip-key-options' }}.`
   );
 }
 

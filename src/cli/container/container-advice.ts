@@ -1,21 +1,12 @@
 import { shellWords } from '../../../machines/shell-quote.ts';
 import { podOf } from '../../base/config/container.ts';
 import type { Environment } from '../../base/config/variables.ts';
-import { readOnlyRemedy } from '../../base/errors/disk-errors.ts';
-import { howToStart } from '../../base/errors/how-to-start.ts';
 
 /** Returns what to put before a command to run it in this pod, or nothing if the pod is unknown. */
 export function execPrefix(env: Environment): string {
   const pod = podOf(env);
   if (pod === null) return '';
   return `${shellWords(['kubectl', '-n', pod.namespace, 'exec', '-it', pod.name, '--'])} `;
-}
-
-/** Removes the sentences that are only about systemd. */
-export function withoutSystemdHints(text: string): string {
-  return text
-    .replaceAll(howToStart, '"systemctl start e2d"')
-    .replaceAll(readOnlyRemedy, 'Mount a writable volume there.');
 }
 
 /** Converts `systemctl stop e2d` to `e2d-container stop`. */

@@ -15,6 +15,7 @@ import {
 import { checksumsOn } from '../../adapters/etcd/binaries/release-checksums.ts';
 import type { Alarm } from '../../adapters/etcd/client/endpoint.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
+import { say } from '../../base/errors/say.ts';
 import type { DataComparison } from '../../cluster/membership/compare-data.ts';
 import { describePossibleCopies } from '../../cluster/membership/compare-members.ts';
 import { countOf } from '../output/amounts.ts';
@@ -126,7 +127,7 @@ function describeVersion({ version, findings, mendedBy }: VersionReport): readon
   const advice =
     mendedBy === null
       ? 'This e2d knows of no version that fixes all of them.'
-      : `To fix all of them, run: e2d cluster set --etcd-version ${mendedBy}`;
+      : say`To fix all of them, ${{ action: 'change-etcd', version: mendedBy }}.`;
   return ['', `Known issues in etcd ${version}:`, ...items, advice];
 }
 

@@ -1,3 +1,4 @@
+import { outsideHelm, words } from '../../../machines/advice/wording.ts';
 import type { ConnectionOptions, EndpointTls } from '../../adapters/etcd/client/connection.ts';
 import { createEtcdEndpoint } from '../../adapters/etcd/client/create-endpoint.ts';
 import type { CallOptions, EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
@@ -117,9 +118,7 @@ function noClientAuthError(needsCertificates: boolean): E2dError {
     : 'does not require client certificates';
   return new E2dError(`This node ${cause}, so etcd cannot identify users.`, {
     code: 'E2D_AUTH_UNSAFE',
-    remedy:
-      'Nothing was changed. Set --etcd-user and --etcd-password-file on every node. See ' +
-      'docs/security/users.md.',
+    remedy: words`Nothing was changed. Set ${{ action: 'login-options' }}${outsideHelm(' on every node')}. See docs/security/users.md.`,
   });
 }
 

@@ -1,5 +1,6 @@
 import type { LifecyclePath } from '../../../machines/lifecycle/decision.ts';
 import type { NodeEvent } from '../../../machines/node/events.ts';
+import { say } from '../../base/errors/say.ts';
 
 /** Describes each lifecycle path. Like the other terms here, paths have no text in the charts. */
 export const pathDescriptions: Readonly<Record<LifecyclePath, string>> = {
@@ -77,7 +78,7 @@ export const statusDescriptions: Readonly<Record<string, string>> = {
   alive: 'The node responds to gossip.',
   suspect:
     'The node just stopped responding to gossip. Within seconds it becomes "alive" or "failed".',
-  failed: 'The node does not respond to gossip. Its machine, its e2d or the network is down.',
+  failed: say`The node does not respond to gossip. Its ${{ action: 'node-parts' }} is down.`,
   left: 'The node shut down gracefully.',
   readable: 'The node has data from which it can start etcd.',
   lost: 'The node was a member but has no data, because its disk was lost or replaced.',

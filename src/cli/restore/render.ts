@@ -2,7 +2,7 @@ import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
 import { expiryLines } from '../../adapters/etcd/data-dir/expire-moved-aside.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
-import { howToStart } from '../../base/errors/how-to-start.ts';
+import { say } from '../../base/errors/say.ts';
 import { describeVerification } from '../../cluster/restore/describe-verification.ts';
 import type {
   FetchedRestore,
@@ -99,8 +99,8 @@ export function renderReceipt(receipt: ManualRestoreReceipt, path: string): stri
   ]);
   const next =
     plan.members.length === 1
-      ? `Next: start this node with ${howToStart}, using this node's flags.`
-      : 'Next: run the same restore on the other members. Then start them all with ' +
-        `${howToStart}, each with its own flags.`;
+      ? say`Next: start this node with ${{ action: 'how-to-start' }}, using this node's flags.`
+      : 'Next: run the same restore on the other members. Then start them all ' +
+        say`with ${{ action: 'how-to-start', on: 'each member' }}, each with its own flags.`;
   return `${rows}${next}\n`;
 }

@@ -5,6 +5,7 @@ import { shellQuote } from '../../../machines/shell-quote.ts';
 import { systemClock } from '../../base/clock/clock.ts';
 import { pause } from '../../base/clock/pause.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
+import { say } from '../../base/errors/say.ts';
 import { refused, refuseOtherLineage } from '../../cluster/recovery/refusals.ts';
 import {
   askInspection,
@@ -142,8 +143,9 @@ export async function executeRestore(
   );
   if (order.kind === 'rebuild' && cluster.requiredSize > 1) {
     terminal.out(
-      `\nNext: the cluster needs ${cluster.requiredSize} members. Start a replacement for each ` +
-        'lost node, with the same options.\nReplacements and surviving nodes join automatically.\n',
+      `\nNext: the cluster needs ${cluster.requiredSize} ` +
+        say`members. ${{ action: 'replace-lost' }}.\nReplacements and surviving nodes join ` +
+        'automatically.\n',
     );
   }
 }

@@ -5,12 +5,7 @@ import { isInContainer } from '../../base/config/container.ts';
 import type { Environment } from '../../base/config/variables.ts';
 import { remoteFlags } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
-import { type Caller, inChartTerms } from '../container/chart-advice.ts';
-import {
-  containerCommandFor,
-  execPrefix,
-  withoutSystemdHints,
-} from '../container/container-advice.ts';
+import { containerCommandFor, execPrefix } from '../container/container-advice.ts';
 import type { Terminal } from '../output/terminal.ts';
 import { commandFlag, isOn } from '../own-flags.ts';
 
@@ -36,6 +31,7 @@ export function terminalWithNodeFlags(
   };
 }
 
+type Caller = Pick<Invocation, 'commands' | 'flags'>;
 type ReportMessages = Pick<StatusReport, 'waitingFor' | 'next' | 'warnings'>;
 
 /** Applies `addNodeFlags` to a report's messages before they are wrapped into lines. */
@@ -72,18 +68,12 @@ const commandStart = '(?=e2d )(?<=^ *|^ *to undo +|"|: +|\\$\\()';
  * --data-dir /srv/n2`. The node that wrote the text does not know the caller's flags. A command for
  * another machine gets only the cluster name, because directories may differ there. A named cluster
  * also has its own systemd unit. In e2d's image, `e2d-container` replaces `systemctl`, and the
- * commands for a pod start with `kubectl exec`. In a pod of the Helm chart, the rest of the advice
- * is reworded too.
+ * commands for a pod start with `kubectl exec`.
  */
-export function addNodeFlags(
-  original: string,
-  caller: Caller,
-  env: Environment = process.env,
-): string {
+export function addNodeFlags(text: string, caller: Caller, env: Environment = process.env): string {
   const { commands, flags } = caller;
   const isRemote = flags.given.some(({ option }) => option === 'endpoint');
   const isContainer = isInContainer(env) && !isRemote;
-  const text = isContainer ? inChartTerms(withoutSystemdHints(original), caller, env) : original;
   const exec = isContainer ? execPrefix(env) : '';
   const targetOptions = isRemote
     ? [...nodeSelectorOptions, ...Object.keys(remoteFlags)]

@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
+import { chartValues } from '../../../machines/advice/chart-values.ts';
 import type { ValueProblem } from '../../../machines/helm-upgrade/facts.ts';
 import { blockersIn } from '../../../machines/preflight/finding.ts';
 import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
@@ -11,9 +12,9 @@ import { type ExaminedConfig, examineConfig } from '../../base/config/load-confi
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { optionNames, optionOf, variableOf } from '../../base/config/options.ts';
 import { flagValueRedactor } from '../../base/config/redact.ts';
+import { originLabel } from '../../base/config/variables.ts';
 import { startWithFlags } from '../../cluster/rolling-restart/preflight/try-flags.ts';
 import { checkConfig, configErrorText } from '../config/report.ts';
-import { chartValues } from '../container/chart-values.ts';
 import { podNames, type UpgradeRequest } from './release.ts';
 
 export interface ExaminedValues extends Pick<ExaminedConfig, 'config' | 'values'> {
@@ -116,7 +117,8 @@ function configKeys({ wanted }: UpgradeRequest): readonly string[] {
 
 /** Returns the chart's value that an error of `e2d config check` is about. */
 function valueBehind(error: string, request: UpgradeRequest): string {
-  const isNamed = (key: string) => mentions(error, variableOf(key)) || mentions(error, `--${key}`);
+  const isNamed = (key: string) =>
+    mentions(error, originLabel(variableOf(key))) || mentions(error, `--${key}`);
   const key = configKeys(request).find(isNamed);
   if (key !== undefined) return `config.${key}`;
   const [, value] = Object.entries(chartValues).find(([option]) => isNamed(option)) ?? [];

@@ -14,7 +14,6 @@ import { firstReachableAddress } from '../../base/config/hosts.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
 import { endpointTls } from '../../cluster/certificates/tls.ts';
-import { inChartTerms } from '../container/chart-advice.ts';
 import type { Terminal } from '../output/terminal.ts';
 import { presentError } from '../present-error.ts';
 import { untilStopped } from '../session.ts';
@@ -137,13 +136,10 @@ async function checkFirstInstallation(
 function printVerdict({ findings, override }: UpgradeVerdict, deps: CheckDeps): boolean {
   const { out } = deps.terminal;
   const isRefused = blockersIn(findings).length > 0;
-  const caller = { commands: [], flags: { given: [], problems: [], warnings: [] } };
   for (const finding of findings) {
-    // A cause can quote e2d's general messages. The remedies are written for the chart.
-    const cause = inChartTerms(finding.cause, caller, deps.environment.env);
     const isMoot = isRefused && finding.kind === 'continues';
     const label = finding.severity === 'blocker' ? 'Refused' : 'Warning';
-    out(`${label}: ${sanitize(isMoot ? cause : findingText({ ...finding, cause }))}\n`);
+    out(`${label}: ${sanitize(isMoot ? finding.cause : findingText(finding))}\n`);
   }
   if (!isRefused) return true;
   out('Nothing was changed.\n');

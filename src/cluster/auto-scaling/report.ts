@@ -9,6 +9,7 @@ import { memberName } from '../../../machines/quorum.ts';
 import { advise, takeAction } from '../../../machines/remedy.ts';
 import { shellWords } from '../../../machines/shell-quote.ts';
 import type { WaitReport } from '../../../machines/status-report.ts';
+import { say } from '../../base/errors/say.ts';
 
 /** What the lifecycle hooks add to a node's status. */
 export interface GroupStatus {
@@ -95,7 +96,7 @@ function handOverBlocker(context: NodeContext): string | null {
   }
   const size = desiredSizeOf(identity);
   if (members.length === 1 && size === 1) {
-    return 'it is the only member, and has no backup store. Run "e2d cluster set --size 3"';
+    return say`it is the only member, and has no backup store. Run "${{ action: 'resize-command', size: 3 }}"`;
   }
   if (members.length >= size) return null;
   const capacity = instance?.capacity ?? size;

@@ -1,8 +1,10 @@
+import { option } from '../../../machines/advice/wording.ts';
 import { newestBackups } from '../../../machines/backup/encryption.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../../../machines/backup/snapshot-entry.ts';
 import type { Bounds } from '../../adapters/object-stores/object-store.ts';
 import { isMissingError } from '../../adapters/object-stores/store-error.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import type { SegmentFiles } from './change-log/segment-files.ts';
 import { isEncrypted } from './formats/layers.ts';
 import type { SnapshotKey } from './formats/snapshot-key.ts';
@@ -23,8 +25,8 @@ class UnencryptedWriteError extends E2dError {
     super(`Refusing to store an unencrypted backup (rule S34): ${reason}.`, {
       code: 'E2D_SNAPSHOT_KEY',
       remedy:
-        'Set --snapshot-encryption-key-file, or --ca-key with --snapshot-encryption. To store ' +
-        'unencrypted backups from now on, set --snapshot-encryption=false.',
+        say`Set ${{ action: 'encryption-options' }}. To store unencrypted backups from now ` +
+        say`on, set ${option('snapshot-encryption')}=false.`,
     });
   }
 }

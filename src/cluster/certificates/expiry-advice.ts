@@ -1,6 +1,7 @@
-import { shellQuote } from '../../../machines/shell-quote.ts';
+import { shellQuote, shellWords } from '../../../machines/shell-quote.ts';
 import { expiryOf, formatUtcSeconds } from '../../adapters/x509/expiry.ts';
 import type { Certificate } from '../../adapters/x509/read-certificates.ts';
+import { say } from '../../base/errors/say.ts';
 
 /** An expiring certificate file, and what e2d knows about its renewal. */
 interface ExpiringFile {
@@ -35,10 +36,10 @@ export function expiryAdvice(expiring: ExpiringFile, now: Date): string {
   );
   // The CA expires no later, so it has a warning of its own, with the commands.
   if (!canExtend) return `renewal cannot extend it beyond its CA, so renew ${signedBy.path} first`;
-  const command = `e2d pki renew ${shellQuote(path)} --ca-cert ${shellQuote(signedBy.path)} --ca-key`;
+  const args = ['pki', 'renew', path, '--ca-cert', signedBy.path, '--ca-key'];
   return renewedFrom !== null && caKeyFile !== null
-    ? `renew it with "${command} ${shellQuote(caKeyFile)}"`
-    : `renew it with "${command} ca.key", where ca.key is the CA's private key`;
+    ? `renew it with "${shellWords(['e2d', ...args, caKeyFile])}"`
+    : say`${{ action: 'renew-certificate', args }}`;
 }
 
 /** Returns the first CA to expire in a leaf's file, if it does so before the leaf. */

@@ -12,6 +12,7 @@ import type { OwnProbe } from '../../../machines/probe-facts.ts';
 import { type Advice, advise, takeAction } from '../../../machines/remedy.ts';
 import type { QuotaUsageReport } from '../../../machines/status-report.ts';
 import { truncateText } from '../../base/errors/sanitize.ts';
+import { say } from '../../base/errors/say.ts';
 import { formatWholeSeconds } from '../backup/reports/snapshot-status.ts';
 import { memberReports, namesOf } from '../membership/member-reports.ts';
 import type { DriverEntry } from '../shared/effects.ts';
@@ -112,7 +113,7 @@ export function liveDataFullReport({
       takeAction('delete-keys', 'Delete keys that you do not need.'),
       takeAction(
         'change-flags',
-        `Or add --quota-backend-bytes=${2 * quotaBytes} to --etcd-extra-args, and restart every e2d.`,
+        say`Or ${{ action: 'add-etcd-flag', name: 'quota-backend-bytes', value: 2 * quotaBytes }}.`,
       ),
     ),
   };
@@ -188,6 +189,7 @@ function remedy({ sizeBytes, inUseBytes, quotaBytes }: QuotaUsageReport): string
   }
   return (
     'Delete keys that you do not need, or run ' +
-    `"e2d cluster set --etcd quota-backend-bytes=${2 * quotaBytes}" to raise the quota`
+    say`"${{ action: 'etcd-flag-command', name: 'quota-backend-bytes', value: 2 * quotaBytes }}" ` +
+    'to raise the quota'
   );
 }

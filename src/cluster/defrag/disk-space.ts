@@ -5,6 +5,7 @@ import { isResponsibleNode, ownStatus } from '../../../machines/local-member/sta
 import { mebibytes } from '../../../machines/mebibytes.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import type { DiskSpaceReport } from '../../../machines/status-report.ts';
+import { say } from '../../base/errors/say.ts';
 
 /** While etcd is down, the size of its live data is unknown, and only the minimum is needed. */
 export function diskSpaceReport(
@@ -25,14 +26,17 @@ export function lowDiskWarnings(context: NodeContext, freeBytes: number | null):
       const neededBytes = neededFreeBytes(observation?.statuses[member.id]?.dbSizeInUseBytes ?? 0);
       return lowDisk(memberName(member), free === null ? null : { freeBytes: free, neededBytes });
     });
-  return [lowDisk('this node', diskSpaceReport(context, freeBytes)), ...peerWarnings].flat();
+  return [lowDisk(undefined, diskSpaceReport(context, freeBytes)), ...peerWarnings].flat();
 }
 
-function lowDisk(nodeName: string, disk: DiskSpaceReport | null): readonly string[] {
+function lowDisk(peer: string | undefined, disk: DiskSpaceReport | null): readonly string[] {
   if (disk === null || disk.freeBytes >= disk.neededBytes) return [];
   const [free, needed] = [disk.freeBytes, disk.neededBytes].map((bytes) => mebibytes(bytes, 0));
   return [
-    `low disk space on ${nodeName}: ${free} is free, and etcd needs ${needed} for its WAL and for defragmentation. etcd exits when the disk is full. Enlarge the disk, or delete files such as member.* in the data directory`,
+    `low disk space on ${peer ?? 'this node'}: ${free} is free, and etcd needs ${needed} for its ` +
+      'WAL and for defragmentation. etcd exits when the disk is ' +
+      say`full. ${{ action: 'enlarge-disk', of: peer }}, or delete files such as ` +
+      'member.* in the data directory',
   ];
 }
 

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { machine, option, setOptions } from '../../../machines/advice/wording.ts';
 import type {
   DataOwner,
   HostCheck,
@@ -31,6 +32,7 @@ import { isEtcdOn } from '../../adapters/etcd/process/adopt.ts';
 import { occupiedAddress } from '../../adapters/etcd/process/occupied-address.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import { lostAddressFinder } from './lost-address.ts';
 import {
   findPreviousDataDir,
@@ -135,17 +137,13 @@ async function checkPreviousDataDir(
   const otherNodeHint =
     previous.peerUrl === peerUrl
       ? ''
-      : '. If that data belongs to another node on this machine, start that node first';
+      : say`. If that data belongs to another node on this ${machine}, start that node first`;
   return unknownDataResult({
     kind: 'unknown',
     problem:
       `${location.dataDir} is empty, but the data of the etcd at ${previous.peerUrl} is still in ` +
       `${previous.dataDir}`,
-    remedy:
-      `start e2d with --data-dir ${shellQuote(previous.dataDir)}${otherNodeHint}. ` +
-      'To discard that data and its ' +
-      `cluster, run "e2d reset --data-dir ${shellQuote(previous.dataDir)}". To stay in the ` +
-      `cluster without that data, delete ${previous.rememberedIn}`,
+    remedy: say`${setOptions(option('data-dir', previous.dataDir), { verb: 'start' })}${otherNodeHint}. To discard that data and its cluster, run "e2d reset --data-dir ${shellQuote(previous.dataDir)}". To stay in the cluster without that data, delete ${previous.rememberedIn}`,
   });
 }
 

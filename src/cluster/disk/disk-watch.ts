@@ -7,6 +7,7 @@ import { leftoverRemover } from '../../adapters/etcd/data-dir/defrag-leftovers.t
 import type { Clock } from '../../base/clock/clock.ts';
 import { startPolling } from '../../base/clock/polling.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import type { Log } from '../../base/log/create-log.ts';
 import { throttledLogger } from '../../base/log/throttled-logger.ts';
 import { freeBytesIn } from '../../base/preflight/free-space.ts';
@@ -77,7 +78,11 @@ export class DiskWatch {
     const [free, needed] = [await freeBytesIn(wal), neededFreeBytes(0)];
     if (free === null || free >= needed) return null;
     if ((await stat(wal)).dev === (await stat(snap)).dev) return null;
-    return `low disk space for the WAL in ${await realpath(wal)}: ${mebibytes(free, 0)} is free, and etcd needs ${mebibytes(needed, 0)}. etcd exits when the disk is full. Enlarge the disk, or delete other files on it`;
+    return (
+      `low disk space for the WAL in ${await realpath(wal)}: ${mebibytes(free, 0)} is ` +
+      `free, and etcd needs ${mebibytes(needed, 0)}. etcd exits when the disk is ` +
+      say`full. ${{ action: 'enlarge-disk' }}, or delete other files on it`
+    );
   }
 
   #measure(): Promise<number | null> {

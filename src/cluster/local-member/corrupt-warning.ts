@@ -3,6 +3,7 @@ import { writesAreBlockedForRestore } from '../../../machines/defrag/quota.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { type DataVerdict, isUndecided } from '../../../machines/membership/compare-data-hashes.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
+import { say } from '../../base/errors/say.ts';
 import { describePossibleCopies } from '../membership/compare-members.ts';
 
 const manualRemedy =
@@ -60,7 +61,7 @@ function describeVerdict(verdict: DataVerdict): {
     case 'same':
       return {
         whose: 'the members had different data, but now agree',
-        remedy: 'Clear the alarm: etcdctl --endpoints "$(e2d endpoints)" alarm disarm',
+        remedy: say`Clear the alarm: ${{ action: 'etcdctl-command', args: ['alarm', 'disarm'] }}`,
       };
     case 'unknown':
       return {

@@ -1,3 +1,4 @@
+import { option, words } from '../../../machines/advice/wording.ts';
 import type { HostCheck } from '../../../machines/disk-facts.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
 import { mayPanicAfter, panicsOnV2Entries } from '../../../machines/versions/v2-entries.ts';
@@ -18,6 +19,7 @@ import {
 import { readLastV2Entry } from '../../adapters/etcd/data-dir/v2-content.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 
 type Directories = Pick<NodeConfig, 'stateDir' | 'dataDir'>;
 
@@ -97,17 +99,13 @@ export async function checkAndRecordVersion(
 export function cannotFallBack(version: string, dataVersion: string): E2dError {
   const newer = minorOf(dataVersion);
   const downgrade = hasDowngrade(dataVersion, version)
-    ? ` Once it serves, you can downgrade with "e2d cluster set --etcd-version ${version}".`
+    ? say` Once it serves, you can downgrade: ${{ action: 'change-etcd', version }}.`
     : '';
   return new E2dError(
     `Cannot start etcd ${version}, because the data was already upgraded to ${newer}.`,
     {
       code: 'E2D_ETCD_VERSION',
-      remedy:
-        `e2d keeps trying etcd ${newer}: fix or reinstall it.${downgrade} If it cannot be fixed, ` +
-        'restore a snapshot from before the upgrade: on every node, stop e2d, run "e2d reset" ' +
-        `and start e2d with --etcd-version ${version} --restore-policy manual; then run ` +
-        '"e2d restore SNAPSHOT".',
+      remedy: words`e2d keeps trying etcd ${newer}: fix or reinstall it.${downgrade} If it cannot be fixed, restore a snapshot from before the upgrade: ${{ action: 'stop', on: 'every node' }}, ${{ action: 'run', args: ['reset'], on: 'each' }}, and ${{ action: 'use-etcd', version }} and ${option('restore-policy', 'manual')}; then run "e2d restore SNAPSHOT".`,
     },
   );
 }

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { words } from '../../../machines/advice/wording.ts';
 import type { EtcdChecksum } from '../../../machines/desired-state.ts';
 import type { EtcdLaunch } from '../../../machines/facts.ts';
 import { withFullStop } from '../../../machines/rolling-restart/fallback.ts';
@@ -31,6 +32,7 @@ import {
 } from '../../adapters/etcd/data-dir/last-etcd.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { E2dError, textOf, textWithRemedy } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import type { Log } from '../../base/log/create-log.ts';
 import { refuseOldEtcd } from '../tls-migration/refuse-old-etcd.ts';
 import {
@@ -343,7 +345,7 @@ export class EtcdSelector {
     await this.#select(binaries);
     this.#problem =
       `etcd ${version} is not available, so this node keeps using ${binaries.version}: ` +
-      `${error.message} Run "e2d etcd install --version ${version}" here, and restart e2d`;
+      say`${error.message} ${{ action: 'install-etcd', version, restart: true }}`;
     this.#log.warn(this.#problem);
     return binaries;
   }
@@ -407,7 +409,7 @@ export class EtcdSelector {
       const { binaries: found, passedOver } = await findEtcd(search);
       if (found !== null) return found;
       const message = `etcd ${version} is no longer in the cache, and ${passedOver.join(', ')}.`;
-      const remedy = `Run "e2d etcd install --version ${version}" here.`;
+      const remedy = say`${{ action: 'install-etcd', version }}.`;
       throw new E2dError(message, { code: 'E2D_ETCD_NOT_FOUND', remedy });
     });
     refuseOldEtcd(binaries, this.#config);
@@ -471,7 +473,7 @@ export class EtcdSelector {
       const context = `This node or its cluster runs etcd ${constraint.version}`;
       throw new E2dError(`${context}, which is not available here: ${error.message}`, {
         code: error.code,
-        remedy: `${error.remedy} To upgrade, pass another version with --etcd-version.`,
+        remedy: words`${error.wording ?? ''} To upgrade, ${{ action: 'use-etcd' }}.`,
       });
     });
     await this.#select(binaries);

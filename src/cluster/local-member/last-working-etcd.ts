@@ -10,6 +10,7 @@ import {
   type RunningBinary,
 } from '../../adapters/etcd/binaries/kept-copies.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import type { Log } from '../../base/log/create-log.ts';
 
 /** The copy waits for this long after a launch, so that it does not slow down the start. */
@@ -64,8 +65,9 @@ export class LastWorkingEtcd {
     const { exe, version } = this.#running.binary;
     if (!isKeptCopy(exe)) return null;
     return (
-      `etcd ${version} runs from the copy in ${dirname(exe)}, because the installed binary is ` +
-      `missing, was replaced or failed. Install etcd ${version} again, or complete the upgrade`
+      `etcd ${version} runs from the copy in ${dirname(exe)}, because the installed ` +
+      'binary is missing, was replaced or ' +
+      say`failed. ${{ action: 'reinstall-etcd', version }}`
     );
   }
 

@@ -1,4 +1,5 @@
 import { filter, firstValueFrom, of, timeout } from 'rxjs';
+import { words } from '../../../machines/advice/wording.ts';
 import type { Peer } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import {
@@ -52,9 +53,7 @@ export async function refuseSecondCluster({
     `Refusing to start a second cluster (S2). This node was restored manually ${reason}.`,
     {
       code: 'E2D_DATA_AT_STAKE',
-      remedy:
-        'Restore on one node only, and let the others join it. On each of the others, stop e2d ' +
-        `and etcd, move all of ${config.dataDir} aside, and start e2d again.`,
+      remedy: words`Restore on one node only, and let the others join it. ${{ action: 'stop', on: 'each of the others', withEtcd: true }}, move all of ${config.dataDir} aside, and ${{ action: 'start-again', on: 'each' }}.`,
     },
   );
 }

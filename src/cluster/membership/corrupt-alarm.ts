@@ -1,3 +1,4 @@
+import { words } from '../../../machines/advice/wording.ts';
 import type { Member } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import {
@@ -97,7 +98,7 @@ function dataAgreesError(name: string, members: readonly HashedMember[]): E2dErr
       'All members now have the same data, but the corrupt alarm is still active.',
       {
         code: 'E2D_DATA_AGREES',
-        remedy: 'Disarm the alarm: etcdctl --endpoints "$(e2d endpoints)" alarm disarm',
+        remedy: words`Disarm the alarm: ${{ action: 'etcdctl-command', args: ['alarm', 'disarm'] }}`,
       },
     );
   }

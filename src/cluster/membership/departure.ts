@@ -1,3 +1,4 @@
+import { words } from '../../../machines/advice/wording.ts';
 import type { LeavingMember } from '../../../machines/desired-state.ts';
 import type { Member } from '../../../machines/facts.ts';
 import { desiredSizeOf, isToLeave } from '../../../machines/membership/size.ts';
@@ -101,7 +102,7 @@ export async function planDeparture(
 function lastMemberError(name: string): E2dError {
   return new E2dError(`${name} cannot leave, because it is the only member of the cluster.`, {
     code: 'E2D_LAST_MEMBER',
-    remedy: 'Add members first: run "e2d cluster set --size 3".',
+    remedy: words`Add members first: run "${{ action: 'resize-command', size: 3 }}".`,
   });
 }
 

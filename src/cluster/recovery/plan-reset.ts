@@ -14,6 +14,7 @@ import { isEtcdOn } from '../../adapters/etcd/process/adopt.ts';
 import type { Paths } from '../../base/config/paths.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
+import { say } from '../../base/errors/say.ts';
 
 /** A reset that has passed its checks. */
 export interface AllowedReset {
@@ -62,14 +63,15 @@ function refusalOf(
 ): E2dError {
   const leave = `"e2d node leave ${name === null ? 'NAME' : shellQuote(name)} --wait"`;
   const choices =
-    `To remove only this node, run ${leave} on a running member, then reset this node. To ` +
-    'discard the whole cluster, first stop e2d and etcd on every member.';
+    `To remove only this node, run ${leave} on a running member, then reset this node. ` +
+    'To discard the whole cluster, ' +
+    say`first ${{ action: 'stop', on: 'every member', withEtcd: true }}.`;
   const leaveFirst = `To keep the cluster running without this node, first run ${leave}.`;
   switch (decision.blocker) {
     case 'e2d-running':
       return refused(
         `e2d is running with the state directory ${stateDir}`,
-        `${leaveFirst} Stop e2d, for example with "systemctl stop e2d", and reset again.`,
+        say`${leaveFirst} Stop e2d, for example with "${{ action: 'service-command', verb: 'stop' }}", and reset again.`,
       );
     case 'etcd-running':
       return refused(

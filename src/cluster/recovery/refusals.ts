@@ -2,6 +2,7 @@ import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import type { Remedy } from '../../../machines/remedy.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 
 /** The requests that `e2d restore` can make, depending on the node's state. */
 export type RestoreMode = 'approve' | 'goBack' | 'rebuild';
@@ -92,15 +93,16 @@ export function recoverableLineage(report: StatusReport): string {
   if (quorum.state === 'lost') {
     throw refused(
       `Node ${node.name} has data from a cluster that lost quorum before it recorded its lineage.`,
-      'Bring the other nodes back. If their data is permanently lost, stop e2d and etcd on ' +
-        'this node, move "member" out of the data directory, and start e2d again. The nodes then ' +
-        'restore the newest snapshot, if there is one.',
+      'Bring the other nodes back. If their data is permanently ' +
+        say`lost, ${{ action: 'stop', withEtcd: true }}, move "member" out of the data ` +
+        say`directory, and ${{ action: 'start-again' }}. The nodes then restore the newest ` +
+        'snapshot, if there is one.',
     );
   }
   throw refused(
     `Node ${node.name} does not know of any cluster to recover.`,
-    "Run this command on a node that has the cluster's data. If this node has it, restart e2d " +
-      'first. If no node has it, see "e2d restore".',
+    "Run this command on a node that has the cluster's data. If this node has " +
+      say`it, ${{ action: 'restart' }} first. If no node has it, see "e2d restore".`,
   );
 }
 

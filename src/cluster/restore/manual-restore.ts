@@ -1,4 +1,5 @@
 import { basename, join } from 'node:path';
+import { words } from '../../../machines/advice/wording.ts';
 import type { WriteTimeRange } from '../../../machines/backup/change-log-segments.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
@@ -125,7 +126,7 @@ async function refuseWhileEtcdRuns({ dataDir, stateDir }: NodeConfig, name: stri
   const pid = adoption.kind === 'adopted' ? adoption.etcd.pid : adoption.pid;
   throw new E2dError(`Cannot restore: etcd is running on ${dataDir} (process ${pid}).`, {
     code: 'E2D_ALREADY_RUNNING',
-    remedy: `Stop etcd first: start and then stop e2d on this node, or run "kill ${pid}".`,
+    remedy: words`Stop etcd first: ${{ action: 'start-again' }} and then ${{ action: 'stop' }}, or run "kill ${pid}".`,
   });
 }
 

@@ -1,3 +1,4 @@
+import { words } from '../../../machines/advice/wording.ts';
 import { snapshotVersionBlocker } from '../../../machines/backup/defects.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
@@ -15,6 +16,6 @@ export function refuseNewerSnapshot(
   if (blocker === null) return;
   throw new E2dError(`Cannot restore snapshot ${entry.id} on this node: ${blocker}`, {
     code: 'E2D_SNAPSHOT_NEWER',
-    remedy: "Select the snapshot's etcd version with --etcd-version.",
+    remedy: words`Select the snapshot's etcd version with ${{ action: 'version-option' }}.`,
   });
 }

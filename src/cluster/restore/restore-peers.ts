@@ -1,3 +1,4 @@
+import { option, setOptions, words } from '../../../machines/advice/wording.ts';
 import type { Identity, Member, MemberStatus } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import type { MemberProbe } from '../../../machines/lifecycle/reset.ts';
@@ -9,7 +10,7 @@ import { readDatabaseMembers } from '../../adapters/etcd/data-dir/database-membe
 import { deadline } from '../../base/clock/deadline.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
-import { howToStart } from '../../base/errors/how-to-start.ts';
+import { say } from '../../base/errors/say.ts';
 import { etcdCredentials } from '../certificates/tls.ts';
 import { probeMember } from '../membership/probe-member.ts';
 import { withClientUrls } from '../membership/with-client-urls.ts';
@@ -150,8 +151,9 @@ export async function refuseWhileMembersRespond(
 
 /** S33: the advice for nodes that were given the backup store of a running cluster. */
 export const howToCopy =
-  'To make a copy, start these nodes with --restore-from set to this backup store, and give them ' +
-  'their own --snapshot-backup-url or none.';
+  say`To make a copy, ${setOptions(option('restore-from'), { verb: 'start', nodes: 'these nodes' })} ` +
+  'set to this backup store, and give them their own ' +
+  say`${option('snapshot-backup-url')} or none.`;
 
 export interface MemberProbeDeps {
   readonly endpoints: EndpointPool;
@@ -204,9 +206,7 @@ export async function refuseWhileServing(
       'restore here would create a second cluster (S2).',
     {
       code: 'E2D_DATA_AT_STAKE',
-      remedy:
-        `Start this node with ${howToStart}. It rejoins that cluster. To roll back the whole ` +
-        'cluster, then run "e2d restore ID".',
+      remedy: words`Start this node with ${{ action: 'how-to-start' }}. It rejoins that cluster. To roll back the whole cluster, then run "e2d restore ID".`,
     },
   );
 }

@@ -1,3 +1,4 @@
+import { words } from '../../../machines/advice/wording.ts';
 import type { Identity } from '../../../machines/facts.ts';
 import { identityAfterUndo } from '../../../machines/lifecycle/rollback.ts';
 import { restoredTerm } from '../../adapters/etcd/data-dir/wal-end.ts';
@@ -35,9 +36,7 @@ async function moveRestoredDataAside(host: RestoreHost & DiskHost): Promise<void
       'Cannot undo the restore on this node: the restored cluster may have accepted writes.',
       {
         code: 'E2D_RESTORE_FAILED',
-        remedy:
-          'If no other data is left, stop e2d and etcd on this node, move "member" out of the ' +
-          'data directory, and start e2d again. The nodes then restore the snapshot again.',
+        remedy: words`If no other data is left, ${{ action: 'stop', withEtcd: true }}, move "member" out of the data directory, and ${{ action: 'start-again' }}. The nodes then restore the snapshot again.`,
       },
     );
   }

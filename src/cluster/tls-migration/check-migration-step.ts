@@ -1,3 +1,4 @@
+import { option, setOptions, words } from '../../../machines/advice/wording.ts';
 import type { TlsListing } from '../../../machines/tls-migration/listing.ts';
 import { refuseStep } from '../../../machines/tls-migration/refuse-step.ts';
 import { createEndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
@@ -59,9 +60,7 @@ async function refuseMismatchedCas(
       'could not connect over TLS.',
     {
       code: 'E2D_TLS_MIGRATION',
-      remedy:
-        'Issue all certificates from one CA: run "e2d pki init" once, and "e2d pki gencerts" ' +
-        'for each node. Then restart each node with --tls-migration=prepare.',
+      remedy: words`Issue all certificates from one CA: run "e2d pki init" once, and "e2d pki gencerts" for each node. Then ${setOptions(option('tls-migration', 'prepare'), { nodes: 'each node' })}.`,
     },
   );
 }

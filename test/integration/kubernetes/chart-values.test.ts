@@ -1,11 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { parse } from 'yaml';
 import { z } from 'zod';
-import { chartPodOf } from '../../../src/base/config/container.ts';
+import { chartValues } from '../../../machines/advice/chart-values.ts';
 import { optionNames, variableOf } from '../../../src/base/config/options.ts';
-import { chartPhrases } from '../../../src/cli/container/chart-phrases.ts';
-import { chartValues } from '../../../src/cli/container/chart-values.ts';
-import { readProjectFile } from '../../architecture/project-files.ts';
+import { platformOf } from '../../../src/base/errors/say.ts';
 import { type ChartValues, hasHelm, renderChart } from '../../support/kubernetes/helm.ts';
 
 const variableSchema = z.object({ name: z.string(), value: z.string().default('') });
@@ -65,14 +62,6 @@ describe.skipIf(!hasHelm)("the values that e2d's advice names", () => {
     }
     expect(member.envFrom).toEqual([{ secretRef: { name: 'bucket' } }]);
     const pod = { E2D_CONTAINER: 'true', POD_NAME: 'a', POD_NAMESPACE: 'b' };
-    expect(chartPodOf({ ...plain.env, ...pod })?.release).toBe('orders');
-  });
-
-  test('exist in values.yaml', () => {
-    const defaults: unknown = parse(readProjectFile('docs/deploy/helm/e2d/values.yaml'));
-    const sections = /\b(auth|tls|backup|gossip|image|serviceAccount)\.[a-zA-Z]+/g;
-    const inPhrases = chartPhrases.flatMap(([, text]) => text.match(sections) ?? []);
-    const paths = [...Object.values(chartValues), ...inPhrases];
-    expect(paths.filter((path) => valueAt(defaults, path) === undefined)).toEqual([]);
+    expect(platformOf({ ...plain.env, ...pod })).toMatchObject({ kind: 'helm', release: 'orders' });
   });
 });

@@ -1,6 +1,4 @@
 import { expect, test } from 'vitest';
-import { readOnlyRemedy } from '../../../src/base/errors/disk-errors.ts';
-import { howToStart } from '../../../src/base/errors/how-to-start.ts';
 import { commands } from '../../../src/cli/commands.ts';
 import { addNodeFlags } from '../../../src/cli/status/node-flags.ts';
 
@@ -13,8 +11,6 @@ test.each([
   ['What to do: e2d recover', `What to do: ${exec} e2d recover`],
   ['Run "e2d restore latest".', `Run "${exec} e2d restore latest".`],
   ['with "systemctl stop e2d"', `with "${exec} e2d-container stop"`],
-  [`Start it with ${howToStart}.`, `Start it with "${exec} e2d-container start".`],
-  [readOnlyRemedy, 'Mount a writable volume there.'],
 ])('in a pod, %j names kubectl and not systemd', (text, expected) => {
   expect(addNodeFlags(text, caller, pod)).toBe(expected);
   expect(addNodeFlags(expected, caller, pod)).toBe(expected);

@@ -1,5 +1,6 @@
 import { chmod, mkdir, mkdtemp, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { words } from '../../../../machines/advice/wording.ts';
 import { E2dError, textOf } from '../../../base/errors/e2d-error.ts';
 import { syncFile } from '../../../base/files/sync-directory.ts';
 import { type Manifest, manifestFile, readCached } from './cache.ts';
@@ -35,7 +36,7 @@ async function makeWorkDir(cacheDir: string): Promise<string> {
   } catch (cause) {
     throw new E2dError(`Cannot write to the etcd cache ${cacheDir}: ${textOf(cause)}.`, {
       code: 'E2D_ETCD_CACHE',
-      remedy: 'Set --etcd-cache-dir to a writable directory.',
+      remedy: words`${{ action: 'repair-etcd-cache' }}.`,
       cause,
     });
   }

@@ -1,7 +1,9 @@
+import { option } from '../../../../machines/advice/wording.ts';
 import type { ErrorInfo } from '../../../../machines/facts.ts';
 import { textOf, textOfUnexpected } from '../../../base/errors/e2d-error.ts';
 import { truncateText } from '../../../base/errors/sanitize.ts';
 import { plainReason } from './plain-reason.ts';
+import { say } from '../../../base/errors/say.ts';
 
 /**
  * Why a call to etcd failed, as a stable code:
@@ -141,8 +143,8 @@ export function errorAtEndpoint(url: string, { code, message, cause }: EtcdError
 }
 
 const authErrorHint =
-  ' (etcd authentication is enabled: set --etcd-user and --etcd-password-file, or ' +
-  'use a --client-cert whose CN is a user with this permission)';
+  say` (etcd authentication is enabled: set ${{ action: 'login-options' }}, or use a ` +
+  say`${option('client-cert')} whose CN is a user with this permission)`;
 
 /** Converts any thrown value to an `ErrorInfo`, which is plain data. */
 export function plainErrorOf(thrown: unknown): ErrorInfo {

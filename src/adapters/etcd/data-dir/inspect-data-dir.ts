@@ -1,8 +1,10 @@
 import { lstat, open, readdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { outsideHelm } from '../../../../machines/advice/wording.ts';
 import type { HostCheck, OwnData } from '../../../../machines/disk-facts.ts';
 import { shellQuote } from '../../../../machines/shell-quote.ts';
 import { textOf } from '../../../base/errors/e2d-error.ts';
+import { say } from '../../../base/errors/say.ts';
 import { nullIfMissing } from '../../../base/files/missing.ts';
 import { isAtOrAbove, mountsIn } from '../../../base/files/mounts.ts';
 import { findWal } from './attach-wal.ts';
@@ -176,7 +178,7 @@ async function namesIn(directory: string): Promise<readonly string[] | null> {
 
 /** e2d must not move these files aside, so it cannot create a member here (S3). */
 function foreignDataDir(problem: string): Found {
-  const remedy = 'move its contents elsewhere, or start e2d with a different --data-dir';
+  const remedy = say`move its contents elsewhere${outsideHelm(', or start e2d with a different --data-dir')}`;
   return { data: { kind: 'unknown', problem, remedy }, abandonedStart: false };
 }
 
@@ -203,8 +205,7 @@ export async function inaccessibleData(dataDir: string, error: unknown): Promise
   return { kind: 'unknown', problem };
 }
 
-const brokenDiskRemedy =
-  'check the kernel log; if the disk has failed permanently, mount an empty disk in its place';
+const brokenDiskRemedy = say`check the kernel log; if the disk has failed permanently, ${{ action: 'replace-disk' }}`;
 
 async function permissionDenied(dataDir: string, path: string): Promise<OwnData> {
   const user = process.geteuid?.() ?? 0;

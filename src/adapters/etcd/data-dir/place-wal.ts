@@ -1,6 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { textOf } from '../../../base/errors/e2d-error.ts';
+import { say } from '../../../base/errors/say.ts';
 import { isTaken } from '../../../base/files/exists.ts';
 import { mountsIn } from '../../../base/files/mounts.ts';
 import { attachWal, linkWal, newWalIn } from './attach-wal.ts';
@@ -77,7 +78,8 @@ async function moveIfMisplaced({ dataDir, walDir }: MemberDirs, now: Date): Prom
     await finishWalMove(member);
     return (
       `the WAL is still in ${await walFilesDirOf(member)}, because it cannot be moved to ` +
-      `${walDir ?? dataDir}: ${textOf(error).replace(/\.$/, '')}. Fix that, and restart e2d`
+      `${walDir ?? dataDir}: ${textOf(error).replace(/\.$/, '')}. Fix that, ` +
+      say`and ${{ action: 'restart' }}`
     );
   }
 }

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { link, open, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { z } from 'zod';
+import { words } from '../../../../machines/advice/wording.ts';
 import { isDiskUnwritable } from '../../../base/errors/disk-errors.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import { jsonOrNull } from '../../../base/errors/json-or-null.ts';
@@ -164,9 +165,7 @@ function copiedStateDirError(
       `${holder.pid}, the e2d that uses ${holder.path}.`,
     {
       code: 'E2D_ALREADY_RUNNING',
-      remedy:
-        'Leave that e2d running, and start this node with an empty --data-dir (and ' +
-        '--state-dir). Two nodes cannot share one member.',
+      remedy: words`Leave that e2d running, and ${{ action: 'separate-data' }}. Two nodes cannot share one member.`,
     },
   );
 }

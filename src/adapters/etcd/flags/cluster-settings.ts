@@ -1,5 +1,6 @@
 import type { EtcdSettings } from '../../../../machines/desired-state.ts';
 import { flagsOfEnvironment, parseExtraArguments } from '../../../base/config/extra-arguments.ts';
+import { say } from '../../../base/errors/say.ts';
 
 /** See `EtcdArgumentsInput`. */
 interface ExtraEtcdOptions {
@@ -50,8 +51,7 @@ export function overriddenOptionWarnings(
     const isApplied = effective.findLast((one) => one.flag === flag)?.value === localFlag?.value;
     if (localFlag === undefined || isApplied) return [];
     return [
-      `--${flag} in --etcd-extra-args is ignored and can be removed: the cluster spec sets ` +
-        `${flag}=${shared}.`,
+      say`${{ action: 'etcd-flag', name: flag }} is ignored and can be removed: the cluster spec sets ${flag}=${shared}.`,
     ];
   });
   const isOtherVersion =

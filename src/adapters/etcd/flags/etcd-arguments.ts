@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { option, words } from '../../../../machines/advice/wording.ts';
 import type { EtcdLaunch } from '../../../../machines/facts.ts';
 import {
   type ExtraFlag,
@@ -52,7 +53,7 @@ export function etcdArguments(input: EtcdArgumentsInput): readonly string[] {
   if (problems.length > 0) {
     throw new E2dError(`Invalid extra arguments for etcd: ${problems.join('; ')}.`, {
       code: 'E2D_BAD_ETCD_ARGS',
-      remedy: 'Correct --etcd-extra-args.',
+      remedy: words`Correct ${option('etcd-extra-args')}.`,
     });
   }
   const flags: Flags = new Map(nodeFlags(input));

@@ -1,4 +1,5 @@
 import type { EtcdExitKind, EtcdExitReason } from '../../../../machines/exit-facts.ts';
+import { say } from '../../../base/errors/say.ts';
 import {
   crashSignalLines,
   differingHashes,
@@ -30,7 +31,8 @@ interface Rule {
 const diskFull: EtcdExitReason = {
   kind: 'disk-full',
   sentence:
-    'The disk of the data directory is full. etcd restarts automatically once space is available.',
+    'The disk of the data directory is full. etcd restarts automatically once space is ' +
+    say`available. ${{ action: 'enlarge-disk' }}, or delete other files.`,
 };
 const diskFullPattern = /no space left on device|disk quota exceeded/;
 /**

@@ -1,6 +1,8 @@
+import { option, setOptions } from '../../../../machines/advice/wording.ts';
 import type { Member } from '../../../../machines/facts.ts';
 import { isSecure } from '../../../../machines/schemes.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
+import { say } from '../../../base/errors/say.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
 import { plainErrorOf } from '../client/etcd-error.ts';
 import {
@@ -116,8 +118,8 @@ function unregisteredUserMessage({ name, id }: Member): string {
 
 function noLoginMessage({ name, id }: Member): string {
   return (
-    `The e2d of member ${name || id} has not registered an --etcd-user, so it would be locked ` +
-    'out. Start it with --etcd-user and --etcd-password-file.'
+    say`The e2d of member ${name || id} has not registered an ${option('etcd-user')}, so ` +
+    say`it would be locked out. ${setOptions({ action: 'login-options' }, { verb: 'start', nodes: 'it' })}.`
   );
 }
 

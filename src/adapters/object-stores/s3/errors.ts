@@ -1,4 +1,5 @@
 import { E2dError, textOf } from '../../../base/errors/e2d-error.ts';
+import { say } from '../../../base/errors/say.ts';
 import { type StoreErrorDetails, type StoreProblem, storeError } from '../store-error.ts';
 import { permissionOf } from './permissions.ts';
 
@@ -102,8 +103,7 @@ export function s3Error(
   const problem = classifyFailure(failure);
   const details = { ...context, cause: error, detail: reasonOf(error) };
   if (NO_CREDENTIALS_ERROR_NAMES.has(failure.name)) {
-    const remedy =
-      'Provide credentials with a profile, environment variables, an instance role or flags.';
+    const remedy = say`${{ action: 'provide-credentials' }}.`;
     return storeError(problem, { ...details, remedy });
   }
   const permission = problem === 'denied' ? permissionOf(error) : undefined;

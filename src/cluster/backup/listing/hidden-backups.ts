@@ -1,3 +1,4 @@
+import { option } from '../../../../machines/advice/wording.ts';
 import { changeLogDirectory } from '../../../../machines/backup/change-log-segments.ts';
 import type {
   Bounds,
@@ -6,6 +7,7 @@ import type {
 } from '../../../adapters/object-stores/object-store.ts';
 import { E2dError, textOf } from '../../../base/errors/e2d-error.ts';
 import { sanitize, truncateText } from '../../../base/errors/sanitize.ts';
+import { say } from '../../../base/errors/say.ts';
 import { META_FILE, RECORD_FILE } from './layout.ts';
 
 export interface HiddenBackups {
@@ -72,9 +74,11 @@ function isSnapshotMetadata(key: string): boolean {
 
 function hiddenMessage(key: string, place: string): string {
   return (
-    `Deleted backups still exist behind delete markers, such as "${sanitize(truncateText(key, 300))}". ` +
-    'To use them, stop e2d on nodes without data, remove the delete markers (see "Hidden backups" in ' +
-    'docs/backup/stores.md), and start it again. If they were deleted on purpose, set ' +
-    `--snapshot-backup-url to an unused prefix, such as ${place}/2.`
+    'Deleted backups still exist behind delete markers, such as ' +
+    `"${sanitize(truncateText(key, 300))}". To use ` +
+    say`them, ${{ action: 'stop', on: 'nodes without data' }}, remove the delete markers ` +
+    '(see "Hidden backups" in docs/backup/stores.md), ' +
+    say`and ${{ action: 'start-again', on: 'them' }}. If they were deleted on purpose, ` +
+    say`set ${option('snapshot-backup-url')} to an unused prefix, such as ${place}/2.`
   );
 }

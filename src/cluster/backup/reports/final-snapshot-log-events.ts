@@ -2,6 +2,7 @@ import { backupAwaitsRegistration } from '../../../../machines/backup/lifetime.t
 import type { FinishedBackup, StoredChanges } from '../../../../machines/backup/snapshot-facts.ts';
 import { etcdIsNotRunning } from '../../../../machines/local-member/status.ts';
 import { toErrorInfo } from '../../../../machines/runtime/params.ts';
+import { say } from '../../../base/errors/say.ts';
 import type { DriverEntry } from '../../shared/effects.ts';
 import type { LogEvent } from '../../shared/log-events.ts';
 
@@ -67,8 +68,9 @@ function finishLogEvent({ event, snapshot: { context } }: Step): LogEvent | null
   const common = { news: 'snapshot.last', rule: 'S30' } as const;
   if (event.type === 'xstate.done.actor.stopEtcd' && backupAwaitsRegistration(context)) {
     const message =
-      'etcd stopped before this node had registered in its new cluster, so this node backed up ' +
-      'nothing. Any writes that etcd accepted are still in its data. Start e2d again to back them up';
+      'etcd stopped before this node had registered in its new cluster, so this node ' +
+      'backed up nothing. Any writes that etcd accepted are still in its ' +
+      say`data. ${{ action: 'start-again' }} to back them up`;
     const mayHaveServed = context.hasServed || !etcdIsNotRunning(context);
     return mayHaveServed ? { ...common, level: 'warn', sentence: message } : null;
   }

@@ -1,3 +1,4 @@
+import { option, setOptions } from '../../../../machines/advice/wording.ts';
 import type { EtcdChecksum } from '../../../../machines/desired-state.ts';
 import {
   blocker,
@@ -15,6 +16,7 @@ import { readLastEtcd } from '../../../adapters/etcd/data-dir/last-etcd.ts';
 import { configuredFlags } from '../../../adapters/etcd/flags/configured-flags.ts';
 import type { NodeConfig } from '../../../base/config/node-config.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
+import { say } from '../../../base/errors/say.ts';
 import type { EtcdSelector, PreviewedEtcd } from '../../local-member/etcd-selector.ts';
 import type { LaunchPlan } from '../../local-member/host.ts';
 import { checkLaunch } from './check-launch.ts';
@@ -124,6 +126,6 @@ function checkInstalled({ binaries, problem }: PreviewedEtcd): readonly Finding[
 
 function remedyFor({ code, remedy = '' }: E2dError, { version }: LaunchStep): string {
   return code === 'E2D_ETCD_BIN_DIR' && version !== undefined
-    ? `Put etcd ${version} in that directory, or restart e2d without --etcd-bin-dir.`
+    ? say`Put etcd ${version} in that directory, or ${setOptions(option('etcd-bin-dir'), { without: true })}.`
     : remedy;
 }

@@ -67,7 +67,7 @@ test('lists known issues once per version, with the command that fixes them', ()
   expect(report.isSound).toBe(false);
   expect(text).toContain('n2 runs etcd 3.5.32: 2 known issues, fixed in 3.5.33.');
   expect(text.match(/CVE-2026-73499 \(high\): .*; fixed in 3\.5\.33/g)).toHaveLength(1);
-  expect(text).toContain('To fix all of them, run: e2d cluster set --etcd-version 3.5.33\n');
+  expect(text).toContain('To fix all of them, run "e2d cluster set --etcd-version 3.5.33".\n');
 });
 
 test.each([

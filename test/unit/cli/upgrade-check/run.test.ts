@@ -7,6 +7,7 @@ import { realHostEnvironment } from '../../../../src/base/config/host-environmen
 import type { UpgradeRequest } from '../../../../src/cli/upgrade-check/release.ts';
 import { checkUpgrade } from '../../../../src/cli/upgrade-check/run.ts';
 import { CertificateAuthority } from '../../../support/certificates.ts';
+import { enterChartPod } from '../../../support/chart-pod.ts';
 
 interface Upgrade {
   /** `DIR` stands for an empty directory. */
@@ -70,6 +71,7 @@ async function check(upgrade: Upgrade) {
       Object.entries(env).map(([name, text]) => [name, text.replace('DIR', path)]),
     ),
   };
+  enterChartPod();
   let output = '';
   const write = (text: string) => {
     output += text;
@@ -97,6 +99,11 @@ test.each<[string, Upgrade]>([
     { env: { E2D_HEALTH_CHECK_TIMEOUT: 'soon' }, config: 'health-check-timeout' },
   ],
   ['no option "colour". Correct config.colour.', { env: { E2D_COLOUR: 'red' }, config: 'colour' }],
+  [
+    'config.log-levl is not a known option. Did you mean config.log-level? Correct config.log-levl.',
+    { env: { E2D_LOG_LEVL: 'info' }, config: 'log-levl' },
+  ],
+  ['auth.user is set without auth.existingSecret.', { env: { E2D_ETCD_USER: 'e2d' } }],
   ['Correct backup.url.', { env: { E2D_SNAPSHOT_BACKUP_URL: 'ftp://backups' } }],
   [
     'The Secret "keys" does not exist. Correct gossip.existingSecret.',
@@ -121,13 +128,7 @@ test.each<[string, Upgrade]>([
 });
 
 test("a refusal names the chart's values, and does not say that it continues", async () => {
-  const pod = {
-    E2D_CONTAINER: 'true',
-    POD_NAME: 'db-0',
-    POD_NAMESPACE: 'test',
-    HELM_RELEASE: 'db',
-  };
-  const env = { ...pod, E2D_HEALTH_CHECK_TIMEOUT: 'soon' };
+  const env = { E2D_HEALTH_CHECK_TIMEOUT: 'soon' };
   const { output } = await check({ env, config: 'health-check-timeout' });
   expect(output).toContain('Refused: config.health-check-timeout');
   expect(output).not.toMatch(/E2D_HEALTH|continues/);
