@@ -2,8 +2,8 @@ import { option } from '../../../../machines/advice/wording.ts';
 import type { ErrorInfo } from '../../../../machines/facts.ts';
 import { textOf, textOfUnexpected } from '../../../base/errors/e2d-error.ts';
 import { truncateText } from '../../../base/errors/sanitize.ts';
-import { plainReason } from './plain-reason.ts';
 import { say } from '../../../base/errors/say.ts';
+import { plainReason } from './plain-reason.ts';
 
 /**
  * Why a call to etcd failed, as a stable code:
