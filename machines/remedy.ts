@@ -1,3 +1,6 @@
+import { type Platform, shell } from './advice/platform.ts';
+import { render } from './advice/render.ts';
+import { option, runOn, type Step, setOptions, type Wording, words } from './advice/wording.ts';
 import { shellWords } from './shell-quote.ts';
 
 /** The manual actions that can end a wait. Programs read these names in `e2d status --json`. */
@@ -31,7 +34,7 @@ type Action =
   | 'fix-cause';
 
 /** S28: one thing that an operator can do to end a wait. */
-export type Remedy = {
+export type ReportedRemedy = {
   /** The instruction in full sentences, with any condition that the operator must check first. */
   readonly text: string;
   /** The names of the nodes to act on. Absent for the node that reports the remedy. */
@@ -52,6 +55,12 @@ export type Remedy = {
     }
 );
 
+/** A remedy before `renderAdvice`. Until then, its `text` is the one for a shell. */
+export type Remedy = ReportedRemedy & {
+  /** The instruction as data. Absent if it is the same on every platform. */
+  readonly wording?: Wording;
+};
+
 export interface Advice {
   /** All remedies as one text. A single command without a condition is given bare. */
   readonly command: string;
@@ -61,36 +70,40 @@ export interface Advice {
 
 interface RemedyOptions {
   /** The start of the sentence, such as `If the disk is permanently lost`. */
-  readonly when?: string;
+  readonly when?: Wording;
   readonly on?: readonly string[];
 }
 
 export function runCommand(args: readonly string[], { when, on }: RemedyOptions = {}): Remedy {
-  const text = toSentence(`run "${commandLine(args)}"${on ? ` on ${on.join(' or ')}` : ''}`, when);
-  return { kind: 'command', args, text, ...(on && { on }) };
+  const instruction = worded(words`${{ action: 'run', args, ...(on && { on }) }}`, when);
+  return { kind: 'command', args, ...instruction, ...(on && { on }) };
 }
 
 export function resetNodes({ when, on }: RemedyOptions = {}): Remedy {
-  const where = on ? ` on ${on.join(' and ')}` : '';
-  const text = toSentence(`stop e2d${where}, run "e2d reset", and start e2d again`, when);
-  return { kind: 'command', args: ['reset'], offline: true, text, ...(on && { on }) };
+  const reset = { args: ['reset'], ...(on && { on }) };
+  const instruction = worded(words`${{ action: 'run-offline', ...reset }}`, when);
+  return { kind: 'command', ...reset, offline: true, ...instruction };
 }
 
 /** A reset alone does not help, because no new cluster starts while the store has snapshots. */
 export function abandonBackup(): Remedy {
+  const newStore = words`a new ${option('snapshot-backup-url')}`;
+  const start = setOptions(newStore, { verb: 'start', nodes: 'them' });
   return takeAction(
     'replace-backup-store',
-    'Only if all snapshots are permanently unusable and you want an empty cluster: stop e2d on all nodes, run "e2d reset" on each, and start them with a new --snapshot-backup-url.',
+    words`Only if all snapshots are permanently unusable and you want an empty cluster: ${{ action: 'stop', on: 'all nodes' }}, ${runOn('each', 'reset')}, and ${start}.`,
   );
 }
 
-export function takeAction(action: Action, text: string, on?: readonly string[]): Remedy {
-  return { kind: 'action', action, text: toSentence(text), ...(on && { on }) };
+export function takeAction(action: Action, text: Wording, on?: readonly string[]): Remedy {
+  return { kind: 'action', action, ...worded(text), ...(on && { on }) };
 }
 
-export function restartWith(flags: readonly string[], nodes = 'this node'): Remedy {
-  const text = `Restart ${nodes} with ${shellWords(flags)}.`;
-  return { kind: 'action', action: 'change-flags', flags, text };
+export function restartWith(setting: Step<'option'>, nodes = 'this node'): Remedy {
+  const { name, value, spelling = `--${name}` } = setting;
+  const flags = value === undefined ? [spelling] : [spelling, value];
+  const instruction = worded([setOptions(setting, { nodes })]);
+  return { kind: 'action', action: 'change-flags', flags, ...instruction };
 }
 
 export function advise(first: Remedy, ...others: readonly Remedy[]): Advice {
@@ -104,14 +117,37 @@ export function adviceOf(remedies: readonly Remedy[]): Advice {
   return { command: isBare ? commandLine(first.args) : textOf(remedies), remedies };
 }
 
-/** Returns what to print below a wait, or null if it names no remedy. */
-export function adviceText({
-  command,
-  remedies = [],
-}: {
+interface AnyAdvice {
   readonly command?: string | null;
   readonly remedies?: readonly Remedy[];
-}): string | null {
+}
+
+/** Words the remedies of a decision, refusal or wait for a platform. A bare command stays bare. */
+export function renderAdvice<Given extends AnyAdvice>(advice: Given, platform: Platform): Given {
+  if (advice.remedies === undefined) return advice;
+  const remedies = advice.remedies.map((remedy) => {
+    const { wording: _, ...reported } = remedy;
+    return { ...reported, text: remedyText(remedy, platform) };
+  });
+  const isProse = advice.command === textOf(advice.remedies);
+  const offered = remedies.filter(({ text }) => text !== '');
+  return { ...advice, remedies: offered, ...(isProse && { command: textOf(offered) }) };
+}
+
+/** Returns an empty text if the remedy does not apply on the platform. */
+export function remedyText({ wording, text }: Remedy, platform: Platform): string {
+  return wording === undefined ? text : toSentence(render(wording, platform));
+}
+
+/** Returns the fields of a remedy that hold its instruction. */
+export function worded(instruction: Wording, when?: Wording): Pick<Remedy, 'text' | 'wording'> {
+  const wording = when === undefined ? instruction : words`${when}, ${instruction}`;
+  const text = toSentence(render(wording, shell));
+  return typeof wording === 'string' ? { text } : { text, wording };
+}
+
+/** Returns what to print below a wait, or null if it names no remedy. */
+export function adviceText({ command, remedies = [] }: AnyAdvice): string | null {
   return command ?? (remedies.length === 0 ? null : textOf(remedies));
 }
 
@@ -124,8 +160,7 @@ function commandLine(args: readonly string[]): string {
 }
 
 /** Capitalizes an instruction and ends it with a period, unless it starts with a shell command. */
-function toSentence(instruction: string, when?: string): string {
-  const text = when === undefined ? instruction : `${when}, ${instruction}`;
-  if (/^ch(mod|own) /.test(text)) return text;
+function toSentence(text: string): string {
+  if (text === '' || /^ch(mod|own) /.test(text)) return text;
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}${text.endsWith('.') ? '' : '.'}`;
 }

@@ -1,3 +1,4 @@
+import { option, runOn, runThere, setOptions, words } from './advice/wording.ts';
 import type { Member, Peer } from './facts.ts';
 import { memberName, runsWithQuorum } from './quorum.ts';
 import { advise, type Remedy, takeAction } from './remedy.ts';
@@ -17,16 +18,18 @@ export function schemeOf(url: string): string {
 }
 
 /** The options that make a node listen over TLS. */
-const tlsOptions = '--ca-cert, --server-cert, --server-key, --peer-cert and --peer-key';
+const tlsOptions = { action: 'tls-options' } as const;
 
 /**
  * S28: returns the remedy for nodes that listen for members over plain HTTP. A node at the step
  * `prepare` is one of them, although it already has all TLS options.
  */
 export function enableTls(on?: readonly string[]): Remedy {
+  const certificates = words`certificates from the cluster's CA: ${tlsOptions}`;
+  const restart = setOptions(certificates, { nodes: on?.join(', ') ?? 'this node' });
   return takeAction(
     'enable-tls',
-    `Restart ${on?.join(', ') ?? 'this node'} with certificates from the cluster's CA: ${tlsOptions}. Change --tls-migration=prepare, if set, to --tls-migration=switch. If a node has no data and refuses to start with E2D_TLS_MIGRATION, run "e2d reset" there first.`,
+    words`${restart}. Change ${option('tls-migration', 'prepare')}, if set, to ${option('tls-migration', 'switch')}. If a node has no data and refuses to start with E2D_TLS_MIGRATION, ${runThere('that node', 'reset')} first.`,
     on,
   );
 }
@@ -38,12 +41,15 @@ export function enableTls(on?: readonly string[]): Remedy {
 export function replaceCertificates(ownName: string, peers: readonly Peer[]): Remedy {
   const names = peers.map(({ name }) => name);
   const cause = `The TLS handshake with ${names.join(', ')} fails, possibly because of a missed CA rotation.`;
-  const fix = `with the cluster's current CA and with certificates from that CA: ${tlsOptions}.`;
+  const fix = words`the cluster's current CA and with certificates from that CA: ${tlsOptions}`;
   return peers.some(runsWithQuorum)
-    ? takeAction('replace-certificates', `${cause} Restart this node ${fix}`)
+    ? takeAction(
+        'replace-certificates',
+        words`${cause} ${setOptions(fix, { nodes: 'this node' })}.`,
+      )
     : takeAction(
         'replace-certificates',
-        `${cause} Run "e2d pki status" on both sides. Restart each node that has the retired CA ${fix}`,
+        words`${cause} ${runOn('both sides', 'pki', 'status')}. ${setOptions(fix, { nodes: 'each node that has the retired CA' })}.`,
         [ownName, ...names],
       );
 }

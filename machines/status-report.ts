@@ -3,7 +3,7 @@ import type { SnapshotRestoreTest } from './backup/snapshot-facts.ts';
 import type { DataCheck, OwnData } from './disk-facts.ts';
 import type { ClusterId, MemberId, Peer, Salvage, Successor } from './facts.ts';
 import type { Pause } from './pause-facts.ts';
-import type { Remedy } from './remedy.ts';
+import type { ReportedRemedy } from './remedy.ts';
 import type { RuleId } from './rules.ts';
 import type { WarningKind } from './status-warning.ts';
 import type { TlsStepName } from './tls-migration/step.ts';
@@ -132,7 +132,7 @@ export interface WaitReport {
    * The same remedies in structured form, the safest first. Without a `command`, they apply if the
    * wait lasts.
    */
-  readonly remedies?: readonly Remedy[];
+  readonly remedies?: readonly ReportedRemedy[];
 }
 
 interface EtcdReport {

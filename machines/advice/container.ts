@@ -1,7 +1,7 @@
 import { joinWithAnd } from '../join-with-and.ts';
 import { shellWords } from '../shell-quote.ts';
 import type { Container, Pod } from './platform.ts';
-import { shellTable, where } from './shell.ts';
+import { e2d, shellTable, where } from './shell.ts';
 import type { Step, Table } from './wording.ts';
 
 /** Returns the command line that runs a program in a pod, or the bare one if it is unknown. */
@@ -14,7 +14,9 @@ export function inPod(pod: Pod | null, command: readonly string[]): string {
 export function imageSteps(pod: Pod | null) {
   const calls = (command: readonly string[], on?: Step<'run'>['on'], join = joinWithAnd) => {
     if (on === undefined || on.length === 0) return `"${inPod(pod, command)}"`;
-    if (pod === null) return `"${shellWords(command)}"${where(on, join)}`;
+    const [program, ...args] = command;
+    const bare = program === 'e2d' ? e2d(args, on) : `"${shellWords(command)}"`;
+    if (pod === null) return bare + where(on, join);
     if (typeof on === 'string') return `"${inPod({ ...pod, name: 'POD' }, command)}" for ${on}`;
     return join(on.map((name) => `"${inPod({ ...pod, name }, command)}"`));
   };
@@ -22,7 +24,8 @@ export function imageSteps(pod: Pod | null) {
   return {
     'service-command': ({ verb }) => inPod(pod, ['e2d-container', verb]),
     'how-to-start': ({ on }) => service('start', on),
-    run: ({ args, on }) => `run ${calls(['e2d', ...args], on, (all) => all.join(' or '))}`,
+    command: ({ args, on }) => calls(['e2d', ...args], on, (all) => all.join(' or ')),
+    run: shellTable.run,
     stop: ({ on }) => `run ${service('stop', on)}`,
     'start-again': ({ on }) => `run ${service('start', on)}`,
     restart: ({ on }) => `run ${service('restart', on)}`,

@@ -34,6 +34,7 @@ function valueSteps(release: HelmRelease) {
     'resize-command': ({ size }) => set(`replicaCount=${size}`),
     'etcd-flag-command': ({ name, value }) => set(`etcdFlags.${name}=${value}`),
     'add-etcd-flag': ({ name, value }) => `run "${set(`etcdFlags.${name}=${value}`)}"`,
+    resize: ({ size }) => words`run "${{ action: 'resize-command', size }}"`,
     'set-options': ({ options, without }) =>
       words`upgrade the release with ${options}${without ? '=""' : ''}`,
     'apply-options': () => 'upgrade the release',
@@ -60,6 +61,9 @@ function memberSteps({ pod }: HelmRelease) {
     'replace-lost': () => `if a lost pod does not return, follow ${deadNode}`,
     'await-replacement': () =>
       `if its Kubernetes node is dead, it does not return automatically: follow ${deadNode}`,
+    'expect-replacement': () => `if its Kubernetes node is dead, follow ${deadNode}`,
+    'fill-seat': () =>
+      `run ${kubectl('get', 'pods', '-o', 'wide')} to find the missing pods, which join automatically`,
     'add-nodes': () => 'add pods with "helm upgrade" and replicaCount',
     'check-discovery': () => "check the cluster's DNS and that no NetworkPolicy blocks port 7980",
     'bypass-discovery': () => "check the cluster's DNS, the headless Service and clusterDomain",
@@ -81,6 +85,10 @@ function volumeSteps({ pod }: HelmRelease) {
     'replace-disk': ({ of }) => `delete ${claim(of)} and ${of ? 'its' : 'this'} pod`,
     'separate-data': () => `bind ${claim()} to an empty volume`,
     'discard-copy': () => `to discard this copy, delete ${claim()} and this pod`,
+    'give-way': () =>
+      `uninstall this release, or delete ${claim()} and this pod to discard its data`,
+    'discard-clones': () => 'delete the claim and the pod of all but one of them',
+    'return-data': () => `put the data back, or bind ${claim()} to its original volume`,
     'attach-disk': ({ on }) =>
       on
         ? 'bind the claims to their original volumes again'

@@ -1,8 +1,15 @@
 import { containerTable } from './container.ts';
 import { helmTable } from './helm.ts';
-import type { Platform } from './platform.ts';
+import { type Platform, shell } from './platform.ts';
 import { shellTable, shellTerms, systemdTable } from './shell.ts';
-import type { StepName, StepParameters, Table, Wording } from './wording.ts';
+import {
+  type Part,
+  type StepName,
+  type StepParameters,
+  type Table,
+  type Wording,
+  words,
+} from './wording.ts';
 
 /**
  * Words the steps for a platform. An action is capitalized after the end of a sentence, and at the
@@ -10,6 +17,12 @@ import type { StepName, StepParameters, Table, Wording } from './wording.ts';
  */
 export function render(wording: Wording, platform: Platform): string {
   return typeof wording === 'string' ? wording : renderWith(wording, tableOf(platform));
+}
+
+/** Returns a tag like `words` that renders at once, for a message that is stored as a string. */
+export function sayOn(platform: Platform = shell) {
+  return (texts: TemplateStringsArray, ...parts: readonly Part[]) =>
+    render(words(texts, ...parts), platform);
 }
 
 function renderWith(wording: Wording, table: Table): string {

@@ -9,7 +9,14 @@ export function where(on: Step<'run'>['on'], join = joinWithAnd): string {
   return ` on ${typeof on === 'string' ? on : join(on)}`;
 }
 
-const e2d = (args: readonly string[]) => `"${shellWords(['e2d', ...args])}"`;
+/**
+ * Whoever prints a command in double quotes adds the flags that select the queried node. A command
+ * for other nodes is in backticks instead, so that no release of e2d does that to it.
+ */
+export function e2d(args: readonly string[], on?: Step<'run'>['on']): string {
+  const quote = where(on) === '' ? '"' : '`';
+  return quote + shellWords(['e2d', ...args]) + quote;
+}
 
 export const shellTerms: TermTable = {
   option: ({ name, value, spelling = `--${name}` }) =>
@@ -37,6 +44,8 @@ export const shellTerms: TermTable = {
     `e2d cluster set --etcd ${shellQuote(`${name}=${value}`)}`,
   'etcdctl-command': ({ args }) => `etcdctl --endpoints "$(e2d endpoints)" ${shellWords(args)}`,
   'service-command': ({ verb }) => `systemctl ${verb} e2d`,
+  command: ({ args, on, there }) =>
+    e2d(args, on) + (there ? ' there' : where(on, (names) => names.join(' or '))),
   // The service comes first: an e2d that root starts by hand leaves files that it cannot access.
   'how-to-start': () =>
     words`"${{ action: 'service-command', verb: 'start' }}" (or its previous command line, if it is not a service)`,
@@ -44,13 +53,15 @@ export const shellTerms: TermTable = {
 };
 
 const actions: ActionTable = {
-  run: ({ args, on }) => `run ${e2d(args)}${where(on, (names) => names.join(' or '))}`,
+  run: (call) => words`run ${{ ...call, action: 'command' }}`,
   stop: ({ on, withEtcd }) =>
     withEtcd ? `stop e2d and etcd${where(on ?? 'this node')}` : `stop e2d${where(on)}`,
   'start-again': () => 'start e2d again',
   restart: ({ on }) => `restart e2d${where(on)}`,
-  'run-offline': ({ args, on }) => `stop e2d${where(on)}, run ${e2d(args)}, and start e2d again`,
+  'run-offline': ({ args, on }) =>
+    `stop e2d${where(on)}, run ${e2d(args, on)}, and start e2d again`,
   'switch-off': () => 'switch this machine off',
+  resize: ({ size, on }) => [{ action: 'run', args: ['cluster', 'set', '--size', `${size}`], on }],
   'set-options': ({ options, nodes = 'e2d', verb = 'restart', without, oneAtATime }) =>
     words`${verb} ${nodes} ${without ? 'without' : 'with'} ${options}${oneAtATime ? ', one at a time' : ''}`,
   'apply-options': () => 'restart e2d',
@@ -63,6 +74,9 @@ const actions: ActionTable = {
   'revive-supervisor': () => 'start e2d there, or replace the machine',
   'replace-lost': () => 'start a replacement for each lost node, with the same options',
   'await-replacement': ({ after }) => `if it is still down in ${after}, a new node can replace it`,
+  'expect-replacement': ({ timeout }) =>
+    `if the cluster keeps quorum, a new node can replace this member after ${timeout} (--health-check-timeout)`,
+  'fill-seat': () => 'start e2d on another machine, and it joins automatically',
   'add-nodes': ({ count }) =>
     `start e2d on ${count === undefined ? 'another' : `${count} more`} machine${(count ?? 1) === 1 ? '' : 's'}, with --bootstrap-addrs set to a node of this cluster`,
   'check-discovery': () => 'check --bootstrap-addrs, the gossip port and the gossip key',
@@ -82,6 +96,10 @@ const actions: ActionTable = {
     of === undefined ? 'mount an empty disk in its place' : `give ${of} an empty disk`,
   'separate-data': () => 'start this node with an empty --data-dir (and --state-dir)',
   'discard-copy': () => 'wipe this machine or switch it off',
+  'give-way': () =>
+    'switch this machine off, or move the directory "member" out of its data directory to join the new cluster',
+  'discard-clones': () => 'give all but one of them an empty disk',
+  'return-data': () => 'put the data back, or mount its disk',
   'attach-disk': ({ on }) =>
     on ? 'attach the original disks again' : 'attach the disk that this machine used last',
 

@@ -3,6 +3,12 @@ interface Target {
   readonly on?: readonly string[] | string | undefined;
 }
 
+interface Call extends Target {
+  readonly args: readonly string[];
+  /** True if the text has just named the nodes. */
+  readonly there?: boolean;
+}
+
 interface Disk {
   /** The name of the disk's node. Absent for the node that reports. */
   readonly of?: string | undefined;
@@ -33,12 +39,14 @@ interface Terms {
   'etcd-flag-command': { readonly name: string; readonly value: string | number };
   'etcdctl-command': { readonly args: readonly string[] };
   'service-command': { readonly verb: 'start' | 'stop' | 'restart' };
+  /** A command of e2d in quotes, followed by its nodes. */
+  command: Call;
   'how-to-start': Target;
   'outside-helm': { readonly text: Wording };
 }
 
 interface Actions {
-  run: Target & { readonly args: readonly string[] };
+  run: Call;
   stop: Target & { readonly withEtcd?: boolean };
   /** Follows `stop`, for the same nodes. */
   'start-again': Target;
@@ -46,6 +54,7 @@ interface Actions {
   /** Stop e2d, run a command and start e2d again, on each of the nodes. */
   'run-offline': Target & { readonly args: readonly string[] };
   'switch-off': object;
+  resize: Target & { readonly size: number };
   'set-options': {
     readonly options: Wording;
     /** As the sentence names them, such as `this node`. The default is `e2d`. */
@@ -64,6 +73,8 @@ interface Actions {
   'revive-supervisor': object;
   'replace-lost': object;
   'await-replacement': { readonly after: string };
+  'expect-replacement': { readonly timeout: string };
+  'fill-seat': object;
   'add-nodes': { readonly count?: number };
   'check-discovery': object;
   'bypass-discovery': object;
@@ -81,6 +92,10 @@ interface Actions {
   'replace-disk': Disk;
   'separate-data': object;
   'discard-copy': object;
+  /** For a node whose cluster was taken over by new nodes. */
+  'give-way': object;
+  'discard-clones': object;
+  'return-data': object;
   'attach-disk': Target;
 
   /** Start a node with this version of etcd. */
@@ -142,6 +157,20 @@ export function option(name: string, value?: string | number): Step<'option'> {
 /** An option in a message that comes from the daemon, and also from commands with that flag. */
 export function commandOption(name: string): Step {
   return { action: 'command-option', name };
+}
+
+export function clusterSize(size: number): Step<'option'> {
+  return { ...option('required-cluster-size', size), spelling: '-n' };
+}
+
+/** The only way to suggest a command for other nodes: one in prose is taken to be for this node. */
+export function runOn(on: NonNullable<Target['on']>, ...args: readonly string[]): Step<'run'> {
+  return { action: 'run', args, on };
+}
+
+/** Like `runOn`, for nodes that the text has just named. */
+export function runThere(on: NonNullable<Target['on']>, ...args: readonly string[]): Step {
+  return { ...runOn(on, ...args), there: true };
 }
 
 export const machine: Step = { action: 'machine' };

@@ -1,3 +1,6 @@
+import type { Platform } from '../advice/platform.ts';
+import { sayOn } from '../advice/render.ts';
+import { option } from '../advice/wording.ts';
 import { defectOf, isSnapshotTruncated, snapshotVersionBlocker } from './defects.ts';
 import { currentLineage, lineageFrom, lineagesSince, type RankedSnapshot } from './lineages.ts';
 import type { SnapshotEntry, UnknownSnapshot } from './snapshot-entry.ts';
@@ -16,6 +19,7 @@ export interface CandidatesRequest {
   readonly etcdVersion: string;
   /** The ids of the available decryption keys. */
   readonly keyIds: readonly string[];
+  readonly platform?: Platform | undefined;
 }
 
 export interface SkippedSnapshot {
@@ -113,7 +117,7 @@ function withoutCandidates(ambiguous: readonly string[]): Candidates {
   };
 }
 
-type RestoreCapabilities = Pick<CandidatesRequest, 'etcdVersion' | 'keyIds'>;
+type RestoreCapabilities = Pick<CandidatesRequest, 'etcdVersion' | 'keyIds' | 'platform'>;
 
 /** Says why a snapshot cannot be restored with this etcd and these keys; null if it can. */
 export function snapshotBlocker(entry: SnapshotEntry, request: RestoreCapabilities): string | null {
@@ -124,13 +128,14 @@ export function snapshotBlocker(entry: SnapshotEntry, request: RestoreCapabiliti
   );
 }
 
-function snapshotKeyBlocker(entry: SnapshotEntry, { keyIds }: RestoreCapabilities): string | null {
+function snapshotKeyBlocker(
+  entry: SnapshotEntry,
+  { keyIds, platform }: RestoreCapabilities,
+): string | null {
   const keyId = entry.kind === 'e2d' ? entry.record.encryptionKeyId : null;
   if (keyId === null || keyIds.includes(keyId)) return null;
   const configuredKeys =
     keyIds.length === 0 ? 'no key is configured' : `configured keys: ${keyIds.join(', ')}`;
-  return (
-    `It needs the encryption key ${keyId} (${configuredKeys}). Pass that key with ` +
-    '--snapshot-decryption-key-file.'
-  );
+  const say = sayOn(platform);
+  return say`It needs the encryption key ${keyId} (${configuredKeys}). Pass that key with ${option('snapshot-decryption-key-file')}.`;
 }

@@ -1,3 +1,5 @@
+import { sayOn } from '../advice/render.ts';
+import { runOn } from '../advice/wording.ts';
 import type { ErrorInfo, OperatorRestoreRequest } from '../facts.ts';
 import { shellQuote } from '../shell-quote.ts';
 import type {
@@ -118,10 +120,7 @@ function stepForCommand(
 ): ControlStep {
   const { backup } = command;
   if (command.lineage === null) {
-    const why =
-      `the cluster is running, and the restore would discard the writes of lineage ${lineage} ` +
-      `since that backup (S2). To confirm, run "e2d restore ${shellQuote(backup)}" on a node, or ` +
-      `"e2d ctl --lineage ${shellQuote(lineage)} restore-backup ${shellQuote(backup)}"`;
+    const why = sayOn()`the cluster is running, and the restore would discard the writes of lineage ${lineage} since that backup (S2). To confirm, ${runOn('a node', 'restore', backup)}, or "e2d ctl --lineage ${shellQuote(lineage)} restore-backup ${shellQuote(backup)}"`;
     return { kind: 'refuse', command, why };
   }
   const request = { kind: 'goBack', snapshotId: backup, lineage: command.lineage } as const;

@@ -1,5 +1,6 @@
+import type { Platform } from '../advice/platform.ts';
 import type { Member, Peer } from '../facts.ts';
-import { checkDiskSpace } from '../preflight/disk-space.ts';
+import { checkDiskSpace, makeSpace } from '../preflight/disk-space.ts';
 import { type Finding, warning } from '../preflight/finding.ts';
 import { isNodeOfMember, memberName } from '../quorum.ts';
 import { advise, takeAction } from '../remedy.ts';
@@ -47,6 +48,7 @@ export function checkDefragmentationSpace(
   member: Member,
   inUseBytes: number,
   disks: readonly NodeDisk[],
+  platform?: Platform,
 ): readonly Finding[] {
   const name = memberName(member);
   const freeBytes = freeBytesOf(member, disks);
@@ -59,12 +61,13 @@ export function checkDefragmentationSpace(
     ];
   }
   const demand = {
+    node: name,
     directory: `the data directory of ${name}`,
     bytes: inUseBytes,
     reserveBytes: growthStepBytes + Math.min(inUseBytes, walFileBytes),
     operation: 'defragmentation',
   };
-  return checkDiskSpace(demand, freeBytes);
+  return checkDiskSpace(demand, freeBytes, platform);
 }
 
 /**
@@ -81,6 +84,6 @@ export function refuseWithoutDiskSpace(
   return {
     rule: 'S27',
     sentence: finding.cause.replace(/^N/, 'n').replace(/\.$/, ''),
-    ...advise(takeAction('repair-disk', finding.remedy, [memberName(member)])),
+    ...advise(takeAction('repair-disk', makeSpace(memberName(member)), [memberName(member)])),
   };
 }

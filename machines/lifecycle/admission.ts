@@ -1,3 +1,5 @@
+import { sayOn } from '../advice/render.ts';
+import { machine, option, outsideHelm, words } from '../advice/wording.ts';
 import type { Member } from '../facts.ts';
 import { nodeWithDataOf } from '../membership/liveness.ts';
 import { desiredSizeOf, mustStandByAfterLeaving, sizeOfCluster } from '../membership/size.ts';
@@ -48,7 +50,9 @@ function decideOwnEntry(facts: LifecycleFacts, answer: ReachableAnswer, entry: M
         `member ${memberName(entry)}`,
       ...advise(
         takeAction('stop-node', 'Stop the other node that uses this address.'),
-        takeAction('change-flags', 'Or restart this node with another --host or --peer-addr.'),
+        takeAction('change-flags', [
+          outsideHelm('Or restart this node with another --host or --peer-addr.'),
+        ]),
       ),
       facts: cited,
     };
@@ -65,14 +69,12 @@ function decideOwnEntry(facts: LifecycleFacts, answer: ReachableAnswer, entry: M
       facts: cited,
     };
   }
+  const say = sayOn(facts.platform);
   if (!ranOnThisMachine(entry, facts)) {
     return {
       kind: 'wait',
       rule: 'S12',
-      reason:
-        `member ${memberName(entry)} is listed at this node's peer URL, but may have run on ` +
-        'another machine and could return at a new address. It is replaced only after it has ' +
-        'been unreachable for the health-check timeout',
+      reason: say`member ${memberName(entry)} is listed at this node's peer URL, but may have run on another ${machine} and could return at a new address. It is replaced only after it has been unreachable for the health-check timeout`,
       facts: cited,
     };
   }
@@ -131,9 +133,7 @@ function adviseIfCopy({ origin }: LifecycleFacts, { clusterId, record }: Reachab
   if (record?.parent === undefined || origin === null || origin.lineage === record.lineage) {
     return {};
   }
-  const text =
-    `If cluster ${clusterId} is a copy, and this node belongs to the original, give each ` +
-    'cluster its own --gossip-label. The original can then be restored.';
+  const text = words`If cluster ${clusterId} is a copy, and this node belongs to the original, give each cluster its own ${option('gossip-label')}. The original can then be restored.`;
   return { remedies: [takeAction('change-flags', text)] };
 }
 
@@ -150,8 +150,9 @@ function decideWithoutEntry(facts: LifecycleFacts, answer: ReachableAnswer): Dec
   }
   const desiredSize = desiredSizeOf(sizeOfCluster(answer, facts.peers) ?? facts.identity);
   const cited = cite(facts, { members: answer.members.length, seats: desiredSize });
+  const say = sayOn(facts.platform);
   if (answer.members.length >= desiredSize) {
-    const growth = `. To grow the cluster, run "e2d cluster set --size ${desiredSize + 2}"`;
+    const growth = say`. To grow the cluster, run "${{ action: 'resize-command', size: desiredSize + 2 }}"`;
     return {
       kind: 'wait',
       rule: 'S11',
@@ -170,7 +171,7 @@ function decideWithoutEntry(facts: LifecycleFacts, answer: ReachableAnswer): Dec
       reason:
         `the cluster already has a member named ${sameName.name} at ` +
         `${sameName.peerUrls.join(', ')}, and member names must be unique`,
-      ...advise(takeAction('change-flags', 'Restart this node with a different --name.')),
+      ...advise(takeAction('change-flags', [{ action: 'rename-node' }])),
       facts: cited,
     };
   }

@@ -1,3 +1,5 @@
+import { sayOn } from '../advice/render.ts';
+import { machine } from '../advice/wording.ts';
 import type { ClusterId, ClusterRecord, Identity, Member } from '../facts.ts';
 import { fitsSize } from '../membership/size.ts';
 import { memberAt, runsWithQuorum } from '../quorum.ts';
@@ -109,13 +111,11 @@ export function waitForOwnCluster(
   // If that cluster has quorum, it was probed too and has no vacancy for this node.
   if (peersWithData.length === 0 || clusterPeers.some(runsWithQuorum)) return null;
   const names = namesOf(peersWithData);
+  const say = sayOn(facts.platform);
   return {
     kind: 'wait',
     rule: 'S22',
-    reason:
-      `cluster ${clusterId} is reachable, but this machine was last a member of cluster ` +
-      `${lost.clusterId}. Waiting for that cluster, which has no quorum but still has data on ` +
-      `${names}`,
+    reason: say`cluster ${clusterId} is reachable, but this ${machine} was last a member of cluster ${lost.clusterId}. Waiting for that cluster, which has no quorum but still has data on ${names}`,
     remedies: [
       runCommand(['recover'], {
         when: 'If its quorum does not return',

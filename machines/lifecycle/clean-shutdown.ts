@@ -1,3 +1,5 @@
+import { sayOn } from '../advice/render.ts';
+import { machine, option, setOptions, words } from '../advice/wording.ts';
 import type { PlannedMember } from '../facts.ts';
 import { isLoopbackPeerUrl, quorumOf } from '../quorum.ts';
 import { advise, runCommand, takeAction } from '../remedy.ts';
@@ -74,13 +76,12 @@ export function restoreAfterShutdown(
   const shutdown = usableShutdown(facts);
   if (shutdown === null) return null;
   if (facts.membersPresumedLost !== unreachableSinceKey(missing, shutdown.number)) return null;
+  const say = sayOn(facts.platform);
   return {
     kind: 'act',
     path: 'restore-from-snapshot',
     rule: 'S29',
-    reason:
-      `${situation}. The cluster shut down cleanly at revision ${shutdown.revision}, and no old ` +
-      'member has answered for --health-check-timeout',
+    reason: say`${situation}. The cluster shut down cleanly at revision ${shutdown.revision}, and no old member has answered for ${option('health-check-timeout')}`,
     facts: cited,
   };
 }
@@ -91,20 +92,18 @@ export function waitForMissing(
   { situation, missing, cited }: MissingMembers,
 ): Decision {
   const shutdown = usableShutdown(facts);
+  const say = sayOn(facts.platform);
   if (shutdown !== null) {
     return {
       kind: 'wait',
       rule: 'S29',
-      reason:
-        `${situation}. The cluster shut down cleanly at revision ${shutdown.revision}. It is ` +
-        `restored automatically once its old members (${missing}) have not answered for ` +
-        '--health-check-timeout',
+      reason: say`${situation}. The cluster shut down cleanly at revision ${shutdown.revision}. It is restored automatically once its old members (${missing}) have not answered for ${option('health-check-timeout')}`,
       facts: { ...cited, shutdown: shutdown.number },
     };
   }
   const { claimedBy } = facts.origin?.shutdown ?? {};
   const claimed = claimedBy
-    ? `. Other new machines (${formatNodes(claimedBy)}) have begun a restore, and may have newer data`
+    ? say`. Other new ${machine}s (${formatNodes(claimedBy)}) have begun a restore, and may have newer data`
     : '';
   return {
     kind: 'ask',
@@ -113,15 +112,15 @@ export function waitForMissing(
       `${situation}, but missing members of the backed-up cluster may still have data: ` +
       `${missing}${claimed}`,
     ...advise(
-      takeAction('start-members', 'Start the missing machines.'),
+      takeAction('start-members', [{ action: 'start-missing', nodes: 'the missing machines' }]),
       runCommand(restoreArgs(facts), { when: 'If their data is permanently lost' }),
       takeAction(
         'change-flags',
-        'To restore automatically after a wait, start e2d with --restore-presume-lost-after.',
+        words`To restore automatically after a wait, ${setOptions(option('restore-presume-lost-after'), { verb: 'start' })}.`,
       ),
       takeAction(
         'change-flags',
-        'To make a copy of that cluster, pass its backup store as --restore-from instead.',
+        words`To make a copy of that cluster, pass its backup store as ${option('restore-from')} instead.`,
       ),
     ),
     facts: cited,
@@ -139,8 +138,9 @@ export function takeoverOf({
 
 /** S29: a returning member claims the shutdown record before it starts etcd on its old data. */
 export function waitForShutdownClaim(facts: LifecycleFacts): Decision | null {
+  const say = sayOn(facts.platform);
   if (facts.shutdownCheck?.kind === 'pending') {
-    const reason = 'checking in the backup store whether new machines have taken over this cluster';
+    const reason = say`checking in the backup store whether new ${machine}s have taken over this cluster`;
     return { kind: 'wait', rule: 'S29', reason, facts: cite(facts) };
   }
   const takeover = takeoverOf(facts);
@@ -148,14 +148,11 @@ export function waitForShutdownClaim(facts: LifecycleFacts): Decision | null {
   return {
     kind: 'ask',
     rule: 'S29',
-    reason: `new machines (${formatNodes(takeover.nodes)}) took over this cluster after it shut down, so etcd is not started on the old data`,
+    reason: say`new ${machine}s (${formatNodes(takeover.nodes)}) took over this cluster after it shut down, so etcd is not started on the old data`,
     ...advise(
-      takeAction(
-        'move-data-aside',
-        'Switch this machine off, or move the directory "member" out of its data directory to join the new cluster.',
-      ),
+      takeAction('move-data-aside', words`${{ action: 'give-way' }}.`),
       runCommand(['recover', '--source', 'this-node'], {
-        when: `If the new machines are permanently gone and never accepted a write, delete e2d.shutdown/${takeover.lineage}/ from the backup store. If you cannot delete it`,
+        when: words`If the new ${machine}s are permanently gone and never accepted a write, delete e2d.shutdown/${takeover.lineage}/ from the backup store. If you cannot delete it`,
       }),
     ),
     facts: cite(facts),

@@ -1,3 +1,5 @@
+import { sayOn } from '../advice/render.ts';
+import { machine, option, runOn, setOptions, words } from '../advice/wording.ts';
 import type { SnapshotOrigin } from '../backup/snapshot-facts.ts';
 import { isOwnData } from '../backup/snapshot-id.ts';
 import type { OwnData } from '../disk-facts.ts';
@@ -124,7 +126,7 @@ function askAboutStores(facts: LifecycleFacts, situation: string): Decision | nu
     ...advise(
       takeAction(
         'change-flags',
-        'Run "e2d snapshot list" on each node to find the backup store with the newest snapshot. Restart all nodes with that --snapshot-backup-url.',
+        words`${runOn('each node', 'snapshot', 'list')} to find the backup store with the newest snapshot. ${setOptions(['that ', option('snapshot-backup-url')], { nodes: 'all nodes' })}.`,
       ),
     ),
     facts: cite(facts, { present: presentNodes(facts) }),
@@ -145,7 +147,7 @@ function askAboutSharing(facts: LifecycleFacts, situation: string): Decision | n
     ...advise(
       takeAction(
         'repair-backup-store',
-        `Mount the same share on all machines, or copy its contents to ${names}.`,
+        words`Mount the same share on all ${machine}s, or copy its contents to ${names}.`,
       ),
     ),
     facts: cite(facts, { present: presentNodes(facts) }),
@@ -185,11 +187,11 @@ function askAboutContents(facts: LifecycleFacts, situation: string): Decision | 
   return {
     kind: 'ask',
     rule: 'S4',
-    reason: `${found}. The backup store is not shared by all machines`,
+    reason: sayOn(facts.platform)`${found}. The backup store is not shared by all ${machine}s`,
     ...advise(
       takeAction(
         'repair-backup-store',
-        'Mount the same share on all machines, or copy the snapshots of each machine to all others.',
+        words`Mount the same share on all ${machine}s, or copy the snapshots of each ${machine} to all others.`,
       ),
     ),
     facts: cited,
@@ -239,7 +241,10 @@ function askAboutExternal(facts: LifecycleFacts, situation: string): Decision | 
     reason: `${situation}. The backup store was written by e2d backup, from a cluster that may still be running`,
     ...advise(
       runCommand(restoreArgs(facts), { when: 'To restore that backup here' }),
-      takeAction('change-flags', 'For an empty cluster, use another --snapshot-backup-url.'),
+      takeAction(
+        'change-flags',
+        words`For an empty cluster, use another ${option('snapshot-backup-url')}.`,
+      ),
     ),
     facts: cite(facts, { present: presentNodes(facts) }),
   };

@@ -1,3 +1,4 @@
+import { words } from '../advice/wording.ts';
 import type { ClusterSummary, Peer } from '../facts.ts';
 import { joinWithAnd } from '../join-with-and.ts';
 import { isToLeave, leftOnRequest } from '../membership/size.ts';
@@ -365,7 +366,7 @@ function decideLostDisk(facts: LifecycleFacts): Decision | null {
       rule: 'S8',
       reason: `this node was ${was}, but its data is missing, so it cannot restart`,
       ...advise(
-        takeAction('repair-disk', 'Put the data back, or mount its disk.'),
+        takeAction('repair-disk', [{ action: 'return-data' }]),
         resetNodes({ when: `To start ${fresh} instead` }),
       ),
       facts: cite(facts),
@@ -379,12 +380,17 @@ function decideLostDisk(facts: LifecycleFacts): Decision | null {
     rule: 'S8',
     ...(isEveryoneHere
       ? advise(
-          takeAction('repair-disk', 'Attach the original disks again.', on),
+          takeAction('repair-disk', [{ action: 'attach-disk', on }], on),
           resetNodes({ when, on }),
         )
       : {
           remedies: [
-            takeAction('start-members', 'Start the other members, or new machines in their place.'),
+            takeAction('start-members', [
+              {
+                action: 'start-missing',
+                nodes: 'the other members, or new machines in their place',
+              },
+            ]),
             ...adviceOnFailingDiscovery(facts),
           ],
         }),
@@ -416,7 +422,7 @@ function waitForNodes(facts: LifecycleFacts): Decision | null {
     remedies: [
       takeAction(
         'start-members',
-        'Start the missing nodes. If they are running, check --bootstrap-addrs, the gossip port and the gossip key.',
+        words`${{ action: 'start-missing', nodes: 'the missing nodes' }}. If they are running, ${{ action: 'check-discovery' }}.`,
       ),
       ...adviceOnFailingDiscovery(facts),
     ],

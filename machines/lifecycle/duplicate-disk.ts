@@ -1,3 +1,4 @@
+import { machine, words } from '../advice/wording.ts';
 import type { KnownVoter } from '../disk-facts.ts';
 import type { Member, Peer, PeerLog } from '../facts.ts';
 import { hashesHaveSameMember, memberHash } from '../member-hashes.ts';
@@ -116,7 +117,7 @@ export function decideWithSecondDisk(facts: LifecycleFacts): Decision | null {
       ...advise(
         takeAction(
           'move-data-aside',
-          'Wipe this machine or switch it off. If the machine that received the copy is down, start it.',
+          words`${{ action: 'discard-copy' }}. If the ${machine} that received the copy is down, start it.`,
         ),
       ),
     };
@@ -134,7 +135,7 @@ export function decideWithSecondDisk(facts: LifecycleFacts): Decision | null {
     ...advise(
       takeAction(
         'start-members',
-        `Switch off the machine at ${peer.peerUrl}, and start the one at ${address}.`,
+        words`Switch off the ${machine} at ${peer.peerUrl}, and start the one at ${address}.`,
       ),
       runCommand(['recover'], { when: 'If that one is permanently lost' }),
     ),

@@ -1,3 +1,4 @@
+import { clusterSize, setOptions, type Wording, words } from '../advice/wording.ts';
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity } from '../facts.ts';
 import { isLoopbackPeerUrl, isSameAddress } from '../quorum.ts';
@@ -19,7 +20,7 @@ interface RefusedStart {
   readonly code: 'E2D_IDENTITY_CHANGED' | 'E2D_TLS_MIGRATION';
   /** The message for the operator. */
   readonly sentence: string;
-  readonly remedy: string;
+  readonly remedy: Wording;
 }
 
 export type IdentityAtStart =
@@ -211,8 +212,7 @@ function refuseSchemeTooEarly(known: string, wanted: string): RefusedStart | nul
       `This node takes part in an unfinished bootstrap or restore as ${known}, but was started ` +
       `as ${wanted}.`,
     code: 'E2D_TLS_MIGRATION',
-    remedy:
-      'Start it with its previous TLS options, and keep them until "e2d status --check" passes.',
+    remedy: words`${setOptions('its previous TLS options', { verb: 'start', nodes: 'it' })}, and keep them until "e2d status --check" passes.`,
   };
 }
 
@@ -224,9 +224,7 @@ function refuseOtherSize(known: number, wanted: number): RefusedStart | null {
       `This node takes part in an unfinished bootstrap or restore with -n ${known}, but was ` +
       `started with -n ${wanted}.`,
     code: 'E2D_IDENTITY_CHANGED',
-    remedy:
-      `Start it with -n ${known}. Once the cluster is running, run ` +
-      `"e2d cluster set --size ${wanted}".`,
+    remedy: words`${setOptions(clusterSize(known), { verb: 'start', nodes: 'it' })}. Once the cluster is running, run "${{ action: 'resize-command', size: wanted }}".`,
   };
 }
 

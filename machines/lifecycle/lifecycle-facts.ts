@@ -1,3 +1,4 @@
+import type { Platform } from '../advice/platform.ts';
 import type {
   OfferedPoint,
   RestoreSourceReading,
@@ -24,6 +25,8 @@ import type { Split } from './split.ts';
 
 /** All inputs of the lifecycle decision. */
 export interface LifecycleFacts {
+  /** Words the reason of a decision. */
+  readonly platform?: Platform | undefined;
   readonly data: OwnData;
   /** A message about another program that listens on one of etcd's addresses, or null. */
   readonly occupied: string | null;

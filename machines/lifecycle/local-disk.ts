@@ -1,3 +1,4 @@
+import { outsideHelm } from '../advice/wording.ts';
 import type { MemberId } from '../facts.ts';
 import { advise, takeAction } from '../remedy.ts';
 import type { Decision } from './decision.ts';
@@ -28,10 +29,11 @@ export function waitForAddress(facts: LifecycleFacts): Decision | null {
     rule: 'S22',
     reason: `etcd cannot listen on its address: ${occupied}`,
     ...advise(
-      takeAction(
-        'change-flags',
-        'Restart this node with other addresses (--host, or --client-addr and --peer-addr).',
-      ),
+      takeAction('change-flags', [
+        outsideHelm(
+          'Restart this node with other addresses (--host, or --client-addr and --peer-addr).',
+        ),
+      ]),
       takeAction('stop-node', 'Stop that program only if it is not needed.'),
     ),
     facts: cite(facts, { occupied }),
@@ -78,7 +80,7 @@ export function askForeignData(facts: LifecycleFacts): Decision | null {
       `the data directory belongs to member ${owner.memberId} of cluster ${owner.clusterId}, ` +
       `but this node is member ${identity.memberId} of cluster ${identity.clusterId}`,
     ...advise(
-      takeAction('repair-disk', 'Mount the disk that belongs to this node.'),
+      takeAction('repair-disk', [{ action: 'attach-disk' }]),
       takeAction(
         'move-data-aside',
         'Or move the directory "member" out of the data directory, and this node joins as a new member.',

@@ -1,3 +1,4 @@
+import { words } from '../advice/wording.ts';
 import { isListedAt, quorumOf } from '../quorum.ts';
 import { advise, takeAction } from '../remedy.ts';
 import type { Decision } from './decision.ts';
@@ -25,7 +26,7 @@ export function decideNewAddress(facts: LifecycleFacts): Decision | null {
       ...advise(
         takeAction(
           'stop-node',
-          `Switch this machine off. To move the member here instead, stop e2d and etcd at ${data.runsAt}.`,
+          words`${{ action: 'switch-off' }}. To move the member here instead, stop e2d and etcd at ${data.runsAt}.`,
         ),
       ),
     };
@@ -58,7 +59,10 @@ export function decideNewAddress(facts: LifecycleFacts): Decision | null {
         `cluster lists at ${movedFrom}`,
       ...advise(
         takeAction('change-flags', `If this is that member, start it at ${movedFrom}.`),
-        takeAction('stop-node', 'If that member is running elsewhere, switch this machine off.'),
+        takeAction(
+          'stop-node',
+          words`If that member is running elsewhere, ${{ action: 'switch-off' }}.`,
+        ),
         ...(identity.requiredSize === 1 ? [] : [rejoin]),
       ),
     };

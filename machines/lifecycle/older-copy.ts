@@ -1,3 +1,5 @@
+import { sayOn } from '../advice/render.ts';
+import { machine, words } from '../advice/wording.ts';
 import type { DataOwner, LogHighWaterMark, OwnData } from '../disk-facts.ts';
 import type { LogEnd, Peer, PeerLog } from '../facts.ts';
 import { quorumOf } from '../quorum.ts';
@@ -58,13 +60,11 @@ export function decideWithFormerData(facts: LifecycleFacts): Decision | null {
   const holder = facts.peers.find(
     (peer) => peer.liveness === 'alive' && peer.data === 'readable' && peer.name === name,
   );
+  const say = sayOn(facts.platform);
   return {
     kind: 'ask',
     rule: 'S2',
-    reason:
-      `an old or wrong disk is mounted. Its data belongs to member ${data.member?.memberId} of ` +
-      `cluster ${data.member?.clusterId}, but this machine was last member ${memberId} of ` +
-      `cluster ${clusterId}`,
+    reason: say`an old or wrong disk is mounted. Its data belongs to member ${data.member?.memberId ?? 'unknown'} of cluster ${data.member?.clusterId ?? 'unknown'}, but this ${machine} was last member ${memberId} of cluster ${clusterId}`,
     ...(holder
       ? advise(
           takeAction(
@@ -73,10 +73,7 @@ export function decideWithFormerData(facts: LifecycleFacts): Decision | null {
               'machine.',
           ),
         )
-      : advise(
-          takeAction('repair-disk', 'Attach the disk that this machine used last.'),
-          recoverIfLost,
-        )),
+      : advise(takeAction('repair-disk', [{ action: 'attach-disk' }]), recoverIfLost)),
     facts: cite(facts, { dataMemberId: data.member?.memberId ?? null }),
   };
 }
@@ -115,16 +112,18 @@ function waitForMissingEntries(
   const common = { rule: 'S2', facts: cite(facts, cited) } as const;
   const { logs, lost, newcomers } = knownLogs(facts);
   const missing = memberCount(facts) - logs.length - lost;
+  const say = sayOn(facts.platform);
   // As many nodes are present as the cluster has members, so no other is expected to come.
   if (missing > 0 && newcomers.length >= missing) {
     const names = namesOf(newcomers);
     return {
       kind: 'ask',
       ...common,
-      reason:
-        `${message}. A machine that was replaced by ${names} (new, without data) may have the ` +
-        'missing entries',
-      ...advise(takeAction('start-members', 'Bring that machine or its disk back.'), recoverIfLost),
+      reason: say`${message}. A ${machine} that was replaced by ${names} (new, without data) may have the missing entries`,
+      ...advise(
+        takeAction('start-members', words`Bring that ${machine} or its disk back.`),
+        recoverIfLost,
+      ),
     };
   }
   return missingEntriesAreLost(facts)

@@ -1,8 +1,9 @@
+import { sayOn } from '../advice/render.ts';
+import { machine, option, runThere } from '../advice/wording.ts';
 import { idInSource } from '../backup/snapshot-id.ts';
 import { digestOf } from '../digest.ts';
 import type {
   BootstrapPlan,
-  Identity,
   OperatorRestoreRequest,
   Peer,
   PinnedSnapshot,
@@ -48,7 +49,7 @@ export type PlanStep =
   | { readonly kind: 'launch'; readonly plan: BootstrapPlan }
   | { readonly kind: 'release'; readonly reason: string };
 
-export type PlanFacts = Pick<LifecycleFacts, 'identity' | 'peers'> & {
+export type PlanFacts = Pick<LifecycleFacts, 'identity' | 'peers' | 'platform'> & {
   /** Never used before by any node. It makes the plan's id, which is the cluster token, unique. */
   readonly nonce: string;
   /** Null when the plan is for a new, empty cluster. */
@@ -73,7 +74,7 @@ export interface RestoreProgress {
 
 export function planStep(facts: PlanFacts): PlanStep {
   const step = nextStep(facts);
-  const problem = 'plan' in step ? planProblem(step.plan, facts.identity) : null;
+  const problem = 'plan' in step ? planProblem(step.plan, facts) : null;
   if (problem === null) return step;
   const reason = `plan ${'plan' in step ? step.plan.id : ''} is invalid: ${problem}`;
   return step.kind === 'commit' ? { kind: 'release', reason } : { kind: 'wait', reason };
@@ -86,17 +87,18 @@ export function planStep(facts: PlanFacts): PlanStep {
  */
 function planProblem(
   { members, snapshot }: BootstrapPlan,
-  { requiredSize }: Identity,
+  { identity: { requiredSize }, platform }: PlanFacts,
 ): string | null {
   const mayBeginAlone = snapshot?.replaces !== undefined || snapshot?.isByHand === true;
   if (members.length !== requiredSize && !(mayBeginAlone && members.length === 1)) {
     return `it has ${members.length} members, but ${requiredSize} are required`;
   }
+  const say = sayOn(platform);
   for (const field of ['nodeId', 'name', 'peerUrl'] as const) {
     const values = members.map((member) => member[field]);
     const duplicate = values.find((value, at) => values.indexOf(value) !== at);
     if (duplicate !== undefined)
-      return `two of its members share ${duplicate}, which happens when a machine is cloned`;
+      return say`two of its members share ${duplicate}, which happens when a ${machine} is cloned`;
   }
   return null;
 }
@@ -199,22 +201,17 @@ function stepForProposal(facts: PlanFacts, coordinator: Peer): PlanStep {
   const proposal = coordinator.plan?.proposal;
   // S33: a node whose own backup store has a snapshot never takes another cluster's data instead.
   const proposesCopy = idInSource(proposal?.snapshot?.id ?? '') !== null;
+  const say = sayOn(facts.platform);
   if (proposesCopy !== (facts.restore?.isFromSource === true)) {
     return {
       kind: 'wait',
-      reason:
-        `${coordinator.name} proposes to start from other data than this node would. All nodes ` +
-        'need the same --snapshot-backup-url and --restore-from',
+      reason: say`${coordinator.name} proposes to start from other data than this node would. All nodes need the same ${option('snapshot-backup-url')} and ${option('restore-from')}`,
     };
   }
   if ((proposal?.snapshot !== undefined) !== (facts.restore !== null)) {
     return {
       kind: 'wait',
-      reason:
-        `${coordinator.name} proposes ` +
-        `${proposal?.snapshot === undefined ? 'a new cluster' : 'a restore'}, but this node ` +
-        'sees different contents in the backup store. All nodes need the same ' +
-        '--snapshot-backup-url',
+      reason: say`${coordinator.name} proposes ${proposal?.snapshot === undefined ? 'a new cluster' : 'a restore'}, but this node sees different contents in the backup store. All nodes need the same ${option('snapshot-backup-url')}`,
     };
   }
   const plan = proposal === undefined ? null : resolveProposal(facts, proposal, coordinator);
@@ -286,10 +283,11 @@ function stepAsCoordinator(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
   const unacknowledged = others.find(
     ({ nodeId }) => facts.peers.find((peer) => peer.nodeId === nodeId)?.plan?.id !== plan.id,
   );
+  const say = sayOn(facts.platform);
   return unacknowledged
     ? {
         kind: 'wait',
-        reason: `${unacknowledged.name} is not ready to start the new cluster yet. To see why, run "e2d status" there`,
+        reason: say`${unacknowledged.name} is not ready to start the new cluster yet. To see why, ${runThere([unacknowledged.name], 'status')}`,
       }
     : { kind: 'commit', plan };
 }

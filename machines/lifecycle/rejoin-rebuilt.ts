@@ -1,3 +1,5 @@
+import { sayOn } from '../advice/render.ts';
+import { machine, words } from '../advice/wording.ts';
 import type { OwnData } from '../disk-facts.ts';
 import type { ClusterAnswer, Member, ReplacementCluster, Successor } from '../facts.ts';
 import { isLoopbackPeerUrl, memberAt, memberName, quorumOf } from '../quorum.ts';
@@ -167,9 +169,10 @@ function askWhichOfTwo(facts: LifecycleFacts, answer: ReachableAnswer): Decision
   const { clusterId, members } = answer;
   const names = members.map(memberName).join(', ');
   const staleSources = sourcesThatMissedWrites(facts, answer);
+  const say = sayOn(facts.platform);
   const why =
     staleSources.length === 0
-      ? 'It accepts writes on other machines, so it is either a replacement or a copy'
+      ? say`It accepts writes on other ${machine}s, so it is either a replacement or a copy`
       : `It lacks the writes made while ${staleSources.map(memberName).join(' and ')} could not ` +
         'be reached';
   return {
@@ -184,7 +187,7 @@ function askWhichOfTwo(facts: LifecycleFacts, answer: ReachableAnswer): Decision
         'If that cluster is the one in use, move the directory "member" out of the data directory here. This node then joins when there is a free seat.',
       ),
       runCommand(['recover', '--source', 'this-node'], {
-        when: `To keep the old data instead, stop e2d and etcd on ${names}, and use "e2d recover --dry-run" to find the old node with the newest data. If it is this node`,
+        when: words`To keep the old data instead, ${{ action: 'stop', on: names, withEtcd: true }}, and use "e2d recover --dry-run" to find the old node with the newest data. If it is this node`,
       }),
     ),
     facts: cite(facts, { clusterKnown: clusterId }),

@@ -1,3 +1,5 @@
+import { sayOn } from '../advice/render.ts';
+import { clusterSize, machine, option, words } from '../advice/wording.ts';
 import { advise, type Remedy, resetNodes, restartWith, runCommand, takeAction } from '../remedy.ts';
 import type { Decision } from './decision.ts';
 import { hasReachedSize } from './identity-at-start.ts';
@@ -18,16 +20,15 @@ import {
 export function askForForgottenSize(facts: LifecycleFacts): Decision | null {
   const { data, identity } = facts;
   const lost = lostMemberOf(data);
-  const { requiredSize: size = 1, memberId } = lost ?? {};
+  const { requiredSize: size = 1, memberId = '' } = lost ?? {};
   if (identity.requiredSize > 1 || size === 1) return null;
+  const say = sayOn(facts.platform);
   return {
     kind: 'ask',
     rule: 'S8',
-    reason:
-      `this machine was member ${memberId} of a cluster of ${size} and has lost its data, but ` +
-      'it was started as a single-node cluster (-n 1)',
+    reason: say`this ${machine} was member ${memberId} of a cluster of ${size} and has lost its data, but it was started as a single-node cluster (${clusterSize(1)})`,
     ...advise(
-      restartWith(['-n', String(size)], 'this node with its previous flags, and'),
+      restartWith(clusterSize(size), 'this node with its previous flags, and'),
       resetNodes({ when: 'Only if you no longer need that cluster' }),
     ),
     facts: cite(facts, { clusterSize: size }),
@@ -62,7 +63,7 @@ export function askForReachedSize(facts: LifecycleFacts): Decision | null {
     return {
       ...ask,
       reason: `${snapshotSize}, but this node was started with -n ${own}`,
-      ...advise(restartWith(['-n', String(backupSize)], 'all nodes'), ...restore),
+      ...advise(restartWith(clusterSize(backupSize), 'all nodes'), ...restore),
     };
   }
   // S28: a node that launched a restore keeps that size, whatever its flag says.
@@ -82,14 +83,13 @@ export function askForForgottenStore(facts: LifecycleFacts, situation: string): 
   const backup = facts.data.kind === 'none' ? facts.data.backup : undefined;
   if (facts.store !== 'none' || backup === undefined) return null;
   const { storeUrl } = backup;
+  const say = sayOn(facts.platform);
   return {
     kind: 'ask',
     rule: 'S1',
-    reason:
-      `${situation}. No backup store is configured, but this machine's cluster was backed up to ` +
-      `${storeUrl}`,
+    reason: say`${situation}. No backup store is configured, but this ${machine}'s cluster was backed up to ${storeUrl}`,
     ...advise(
-      restartWith(['--snapshot-backup-url', storeUrl], 'all nodes'),
+      restartWith(option('snapshot-backup-url', storeUrl), 'all nodes'),
       resetNodes({ when: 'Only if you no longer need that cluster' }),
     ),
     facts: cite(facts),
@@ -163,9 +163,7 @@ function restoreAnyway(facts: LifecycleFacts, when: string): readonly Remedy[] {
 
 /** S28: nodes that know no other address cannot find each other while discovery fails. */
 export function adviceOnFailingDiscovery({ undiscovered }: LifecycleFacts): readonly Remedy[] {
-  const text =
-    'Peer discovery has not succeeded. If its source needs this etcd, as Kubernetes may, restart ' +
-    "all nodes with each other's addresses in --bootstrap-addrs.";
+  const text = words`Peer discovery has not succeeded. ${{ action: 'bypass-discovery' }}.`;
   return undiscovered.length === 0 ? [] : [takeAction('change-flags', text)];
 }
 
@@ -184,21 +182,20 @@ export function askAboutEtcdWithoutGossip(
     const reason = `${situation}. Checking for a running etcd at addresses that do not answer gossip`;
     return { kind: 'wait', rule: 'S7', reason, facts: cite(facts) };
   }
+  const say = sayOn(facts.platform);
   return {
     kind: 'ask',
     rule: 'S7',
-    reason:
-      `${situation}, but etcd answered at ${unheard.join(', ')}, where gossip finds no peer. ` +
-      'Likely causes: a firewall, a different gossip key, or a duplicate --name',
+    reason: say`${situation}, but etcd answered at ${unheard.join(', ')}, where gossip finds no peer. Likely causes: ${{ action: 'gossip-obstacles' }}`,
     ...advise(
       takeAction(
         'repair-network',
-        'Open the gossip port (UDP and TCP) between all nodes. Give them the same gossip key, and each a different --name.',
+        words`Open the gossip port (UDP and TCP) between all nodes. ${{ action: 'match-gossip-keys' }}.`,
       ),
       ...restoreCopy(facts, unheard),
       takeAction(
         'change-flags',
-        'Only if that etcd belongs to another cluster or is permanently gone, remove its address from --bootstrap-addrs and --peer-discovery.',
+        words`Only if that etcd belongs to another cluster or is permanently gone, ${{ action: 'forget-address' }}.`,
       ),
     ),
     facts: cite(facts, { unheard: unheard.join(', ') }),
@@ -235,7 +232,7 @@ export function askAboutKnownCluster(facts: LifecycleFacts, situation: string): 
       `${situation}, but this node was a standby for cluster ${clusterId} ` +
       `(${names.join(', ')}), which may still have its data`,
     ...advise(
-      takeAction('start-members', 'Start the machines of that cluster.'),
+      takeAction('start-members', words`Start the ${machine}s of that cluster.`),
       resetNodes({ when: 'If it is permanently lost' }),
     ),
     facts: cite(facts, { clusterKnown: clusterId }),

@@ -1,3 +1,5 @@
+import { sayOn } from '../advice/render.ts';
+import { option, words } from '../advice/wording.ts';
 import { digestOf } from '../digest.ts';
 import type { RestoreFrom } from '../node/settings.ts';
 import { advise, restartWith, takeAction } from '../remedy.ts';
@@ -21,12 +23,16 @@ export function askForOneSource(facts: LifecycleFacts, situation: string): Decis
     ({ plan, sourceMark }) => plan === null && sourceMark !== own,
   );
   if (others.length === 0) return null;
+  const say = sayOn(facts.platform);
   return {
     kind: 'ask',
     rule: 'S7',
-    reason: `${situation}, but this node and ${namesOf(others)} differ in --restore-from or --restore-point`,
+    reason: say`${situation}, but this node and ${namesOf(others)} differ in ${option('restore-from')} or ${option('restore-point')}`,
     ...advise(
-      takeAction('change-flags', 'Give all nodes the same --restore-from and --restore-point.'),
+      takeAction(
+        'change-flags',
+        words`Give all nodes the same ${option('restore-from')} and ${option('restore-point')}.`,
+      ),
     ),
     facts: cite(facts),
   };
@@ -62,10 +68,10 @@ export function adviceOnSource(point: string | undefined) {
       'repair-backup-store',
       'If the source lacks objects, or this node lacks access or a key, fix that. e2d keeps trying.',
     ),
-    ...(point === undefined ? [] : [restartWith(['--restore-point', point], 'all nodes')]),
+    ...(point === undefined ? [] : [restartWith(option('restore-point', point), 'all nodes')]),
     takeAction(
       'change-flags',
-      'Or correct --restore-from. If you remove --restore-from, the cluster starts empty.',
+      words`Or correct ${option('restore-from')}. If you remove ${option('restore-from')}, the cluster starts empty.`,
     ),
   );
 }

@@ -1,6 +1,8 @@
+import { sayOn } from '../advice/render.ts';
+import { clusterSize } from '../advice/wording.ts';
 import { fitsSize, sizeOfCluster } from '../membership/size.ts';
 import { memberAt, memberName } from '../quorum.ts';
-import { advise, restartWith, runCommand, takeAction } from '../remedy.ts';
+import { advise, restartWith, runCommand, takeAction, worded } from '../remedy.ts';
 import type { Decision } from './decision.ts';
 import {
   cite,
@@ -26,24 +28,22 @@ export function askForOtherSize(facts: LifecycleFacts, answer: ReachableAnswer):
   if (isKnown || size === undefined || fitsSize(size, identity.requiredSize)) return null;
   const { requiredSize: ownSize } = identity;
   const { requiredSize: theirs } = size;
-  const resize = (when: string) =>
-    runCommand(['cluster', 'set', '--size', String(ownSize)], {
-      when,
-      on: members.map(memberName),
-    });
-  const otherCluster = takeAction(
-    'change-flags',
-    'If this node belongs to another cluster, correct --bootstrap-addrs.',
-  );
+  const on = members.map(memberName);
+  const resize = (when: string) => ({
+    ...runCommand(['cluster', 'set', '--size', String(ownSize)], { on }),
+    ...worded([{ action: 'resize', size: ownSize, on }], when),
+  });
+  const otherCluster = takeAction('change-flags', [{ action: 'correct-cluster' }]);
+  const say = sayOn(facts.platform);
   return {
     kind: 'ask',
     rule: 'S22',
-    reason: `this node was started with -n ${ownSize}, but the running cluster has size ${theirs}`,
+    reason: say`this node was started with ${clusterSize(ownSize)}, but the running cluster has size ${theirs}`,
     // With -n 1, this node would create another cluster instead of joining.
     ...(theirs === 1
       ? advise(resize('To let this node join'), otherCluster)
       : advise(
-          restartWith(['-n', String(theirs)]),
+          restartWith(clusterSize(theirs)),
           resize('To resize that cluster instead'),
           otherCluster,
         )),

@@ -1,3 +1,4 @@
+import { clusterSize, outsideHelm, runThere, words } from '../advice/wording.ts';
 import type { OwnData } from '../disk-facts.ts';
 import type { ClusterId, Identity, MembersObservation, Peer } from '../facts.ts';
 import { joinWithAnd } from '../join-with-and.ts';
@@ -6,7 +7,7 @@ import { hasData } from '../membership/liveness.ts';
 import type { NodeSettings } from '../node/settings.ts';
 import type { OwnProbe } from '../probe-facts.ts';
 import { isListedAt, isSameAddress, runsWithQuorum } from '../quorum.ts';
-import { type Advice, advise, type Remedy, takeAction } from '../remedy.ts';
+import { type Advice, advise, type Remedy, takeAction, worded } from '../remedy.ts';
 import { rivalsOf } from './rival-clusters.ts';
 
 /** What a chart must read, besides the cluster facts, to call `splitOf`. */
@@ -156,10 +157,12 @@ export function describeSplit({ own, other, yields }: Split): Advice & { readonl
 
 function keep(kept: Side, { names: on, size }: Side): Remedy {
   // With its own flags, a single node would only create another cluster.
-  const flags = size === 1 ? ` with -n ${Math.max(kept.size, 3)} and --bootstrap-addrs` : '';
-  const grow = kept.size === 1 ? ` Then run "e2d cluster set --size 3" on ${kept.names[0]}.` : '';
-  const text =
-    `To keep cluster ${kept.clusterId}, stop e2d on ${joinWithAnd(on)}. Then run "e2d reset" ` +
-    `there, and start e2d again${flags}.${grow}`;
-  return { kind: 'command', args: ['reset'], offline: true, text, on };
+  const joining = words` with ${clusterSize(Math.max(kept.size, 3))}${outsideHelm(' and --bootstrap-addrs')}`;
+  const flags = size === 1 ? joining : '';
+  const resize = { action: 'resize', size: 3, on: kept.names.slice(0, 1) } as const;
+  const grow = kept.size === 1 ? words` Then ${resize}.` : '';
+  // The other cluster may have nodes of the same names, so the operator must pick the pods.
+  const nodes = joinWithAnd(on);
+  const text = words`To keep cluster ${kept.clusterId}, ${{ action: 'stop', on: nodes }}. Then ${runThere(nodes, 'reset')}, and ${{ action: 'start-again', on: nodes }}${flags}.${grow}`;
+  return { kind: 'command', args: ['reset'], offline: true, ...worded(text), on };
 }

@@ -1,3 +1,4 @@
+import { option, runOn, setOptions, words } from '../advice/wording.ts';
 import type { Peer } from '../facts.ts';
 import { advise, type Remedy, takeAction } from '../remedy.ts';
 import { enableTls, isSecure, replaceCertificates, schemeOf } from '../schemes.ts';
@@ -38,9 +39,7 @@ export function askForUser(facts: LifecycleFacts): Decision | null {
   if (first === undefined) return null;
   const names = namesOf(refusing);
   if (answer.kind === 'silent' && answer.wrongPassword) {
-    const fix =
-      'Correct --etcd-user or the file in --etcd-password-file on this node. e2d reads the file ' +
-      'again without a restart.';
+    const fix = words`Correct ${option('etcd-user')} or ${{ action: 'password-file' }} on this node. e2d reads it again without a restart.`;
     return {
       kind: 'ask',
       rule: 'S2',
@@ -51,11 +50,11 @@ export function askForUser(facts: LifecycleFacts): Decision | null {
   }
   const logIn = takeAction(
     'fix-cause',
-    'Restart this e2d with --etcd-user and --etcd-password-file, for a user with the root role.',
+    words`${setOptions({ action: 'login-options' }, { nodes: 'this e2d' })}, for a user with the root role.`,
   );
   const addUser = takeAction(
     'fix-cause',
-    `Run "e2d etcd auth enable --e2d-user CN" on ${first.name}, with the CN of this node's --client-cert.`,
+    words`${runOn([first.name], 'etcd', 'auth', 'enable', '--e2d-user', 'CN')}, with the CN of this node's ${option('client-cert')}.`,
     [first.name],
   );
   const disable = takeAction(

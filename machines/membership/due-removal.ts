@@ -39,7 +39,7 @@ export function keptMemberOf(context: RemovalView): KeptMember | null {
   return keptMember(context.suspicions, context.settings.policy, membershipView(context));
 }
 
-function membershipView({ observation, peers, identity }: RemovalView): MembershipView {
+function membershipView({ observation, peers, identity, settings }: RemovalView): MembershipView {
   const { members = [], statuses = {} } = observation ?? {};
-  return { members, statuses, peers, ...desiredStateIn(identity) };
+  return { members, statuses, peers, ...desiredStateIn(identity), platform: settings.platform };
 }

@@ -1,6 +1,7 @@
+import { machine, option, setOptions, type Wording, words } from '../advice/wording.ts';
 import { formatExactDuration } from '../durations.ts';
 import type { Member } from '../facts.ts';
-import { advise, type Remedy, restartWith, takeAction } from '../remedy.ts';
+import { advise, type Remedy, restartWith, takeAction, worded } from '../remedy.ts';
 import type { Refusal } from '../rules.ts';
 import type { ClusterEvidence, MembershipPolicy, RecentDiskLosses } from './evidence.ts';
 
@@ -23,14 +24,14 @@ export function refuseCapped(
     sentence:
       `the hourly limit on removals is reached (${removals} removed, limit ` +
       `${maxRemovalsPerHour})`,
-    ...advise(
-      raiseCap(removals + 1, 'Restart e2d with a higher --max-removals-per-hour, or wait an hour.'),
-    ),
+    ...advise(raiseCap(removals + 1, words`${higherCap}, or wait an hour.`)),
   };
 }
 
-function raiseCap(cap: number, text: string): Remedy {
-  return { ...restartWith(['--max-removals-per-hour', String(cap)]), text };
+const higherCap = setOptions(words`a higher ${option('max-removals-per-hour')}`);
+
+function raiseCap(cap: number, text: Wording): Remedy {
+  return { ...restartWith(option('max-removals-per-hour', cap)), ...worded(text) };
 }
 
 const minuteMs = 60_000;
@@ -47,8 +48,8 @@ function refuseRepeatedDiskLoss(losses: RecentDiskLosses | undefined, cap: numbe
       `this node lost its disk ${times} times within an hour, so its member is replaced again ` +
       `only in ${formatExactDuration(leftMs)}`,
     ...advise(
-      takeAction('repair-disk', 'Find out why this machine loses its disk.'),
-      raiseCap(times + 1, 'To replace it now, restart e2d with a higher --max-removals-per-hour.'),
+      takeAction('repair-disk', words`Find out why this ${machine} loses its disk.`),
+      raiseCap(times + 1, words`To replace it now, ${higherCap}.`),
     ),
   };
 }

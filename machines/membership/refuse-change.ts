@@ -1,3 +1,4 @@
+import { machine, words } from '../advice/wording.ts';
 import { formatExactDuration } from '../durations.ts';
 import type { Member, Peer } from '../facts.ts';
 import {
@@ -351,7 +352,7 @@ function refuseForeignAddress(
       ...advise(
         takeAction(
           'stop-node',
-          'Stop etcd on the machine that had this address before. This node then takes its place.',
+          words`Stop etcd on the ${machine} that had this address before. This node then takes its place.`,
         ),
       ),
     };

@@ -55,6 +55,8 @@ export function refuseTwoMemberCluster(
     sentence:
       'waiting for a third node before growing, because a two-member cluster stops if either ' +
       'member fails',
-    ...advise(takeAction('start-members', 'Start e2d on a third machine.')),
+    ...advise(
+      takeAction('start-members', [{ action: 'start-missing', nodes: 'e2d on a third machine' }]),
+    ),
   };
 }

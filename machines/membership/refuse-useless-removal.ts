@@ -1,3 +1,6 @@
+import type { Platform } from '../advice/platform.ts';
+import { sayOn } from '../advice/render.ts';
+import { outsideHelm, words } from '../advice/wording.ts';
 import type { ClusterDesiredState } from '../desired-state.ts';
 import type { Member, Peer } from '../facts.ts';
 import { isNodeOfMember, memberName, quorumOf, votersOf } from '../quorum.ts';
@@ -10,7 +13,9 @@ import { hasDataOfDepartedMember, isMeantFor } from './size.ts';
 
 /** The facts that show what a cluster gains by a removal. */
 export type MembershipView = ClusterDesiredState &
-  Pick<ClusterEvidence, 'members' | 'statuses' | 'peers'>;
+  Pick<ClusterEvidence, 'members' | 'statuses' | 'peers'> & {
+    readonly platform?: Platform | undefined;
+  };
 
 /**
  * S11: a dead member may return with its data, and quorum may need it by then. So it is removed
@@ -26,17 +31,14 @@ export function refuseUselessRemoval(
   if (quorumOf(voters - gone) < quorumOf(voters)) return null;
   if (view.peers.some((peer) => canReplace(peer, member, view))) return null;
   const name = memberName(member);
+  const removal = { action: 'etcdctl-command', args: ['member', 'remove', member.id] } as const;
+  const say = sayOn(view.platform);
   return {
     rule: 'S11',
-    sentence:
-      `${name} is down, but stays a member until another node can replace it. Removing it now ` +
-      'would not improve failure tolerance',
+    sentence: say`${name} is down, but stays a member until ${{ action: 'replacement' }}. Removing it now would not improve failure tolerance`,
     ...advise(
-      takeAction('start-members', `Start ${name} again, or start e2d on a new machine.`),
-      takeAction(
-        'remove-member',
-        `To remove it now, run: etcdctl --endpoints "$(e2d endpoints)" member remove ${member.id}`,
-      ),
+      takeAction('start-members', [{ action: 'revive-member', name }]),
+      takeAction('remove-member', [outsideHelm(words`To remove it now, run: ${removal}`)]),
     ),
   };
 }

@@ -120,19 +120,17 @@ function withoutQuorum({ members, statuses }: MemberView): SwitchoverRefusal {
   }
   return refused('noQuorum', {
     sentence:
-      `Cannot reach a quorum of the ${voters.length} voters from this machine. Unreachable: ` +
+      `Cannot reach a quorum of the ${voters.length} voters from here. Unreachable: ` +
       `${namesOf(unreachable)}.`,
-    remedy: 'Start those members, or run the command on a machine that can reach them.',
+    remedy: 'Start those members, or run the command where they are reachable.',
   });
 }
 
 function leaderUnreachable(leader: Member): SwitchoverRefusal {
   const name = memberName(leader);
   return refused('leaderSilent', {
-    sentence:
-      `Cannot transfer leadership, because the leader ${name} is unreachable from this ` +
-      'machine.',
-    remedy: `Run the command on the machine of ${name}.`,
+    sentence: `Cannot transfer leadership, because the leader ${name} is unreachable from here.`,
+    remedy: `Run the command on ${name}.`,
   });
 }
 

@@ -10,6 +10,7 @@ import type { SupervisorContext, SupervisorUpdate } from './context.ts';
 function lifecycleFacts(context: SupervisorContext): LifecycleFacts {
   const { data, identity, adoptedPid, removedByCluster, answer, peers, store, order } = context;
   return {
+    platform: context.settings.platform,
     vouchedPlan: context.vouchedPlan,
     successor: context.successor,
     shutdownCheck: context.shutdownCheck,

@@ -1,3 +1,4 @@
+import type { Platform } from '../advice/platform.ts';
 import type { StartsWith } from '../auto-scaling/facts.ts';
 import type { KubernetesService } from '../k8s-endpoints/facts.ts';
 import type { MembershipPolicy } from '../membership/evidence.ts';
@@ -57,6 +58,8 @@ export interface NodeSettings extends MachinePlacement {
   /** Random in [0, 1), for the jitter of back-offs. */
   readonly jitter: number;
   readonly e2dVersion: string;
+  /** Only words messages, and decides nothing. Absent outside e2d's image. */
+  readonly platform?: Platform;
 }
 
 export interface RestoreFrom {

@@ -34,6 +34,7 @@ export function nextPlanStep(
 ) {
   const { identity, settings, proposals, order, storeContent, storeOrigin: origin } = context;
   const step = planStep({
+    platform: context.settings.platform,
     identity,
     peers: withoutUnconfirmedPlans(context),
     storeContent,

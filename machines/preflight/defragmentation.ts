@@ -1,3 +1,4 @@
+import type { Platform } from '../advice/platform.ts';
 import type { MemberDatabase } from '../defrag/defragmentation.ts';
 import { checkDefragmentationSpace, type NodeDisk } from '../defrag/disk-space.ts';
 import type { ClusterEvidence } from '../membership/evidence.ts';
@@ -26,13 +27,16 @@ export function checkDefragmentation(
   databases: readonly MemberDatabase[],
   evidence: ClusterEvidence,
   disks: readonly NodeDisk[],
+  platform?: Platform,
 ): readonly Finding[] {
   const margin = checkQuorumMargin(evidence).map((finding) => ({ ...finding, code }));
   // The refusal would name the same unhealthy member again.
   const refusal = blockersIn(margin).length > 0 ? null : refuseDefragmentationNow(evidence);
   const space = databases.flatMap(({ memberId, inUseBytes }) => {
     const member = evidence.members.find(({ id }) => id === memberId);
-    return member === undefined ? [] : checkDefragmentationSpace(member, inUseBytes, disks);
+    return member === undefined
+      ? []
+      : checkDefragmentationSpace(member, inUseBytes, disks, platform);
   });
   return [...margin, ...(refusal === null ? [] : [blockerOf(refusal)]), ...space];
 }

@@ -1,3 +1,6 @@
+import type { Platform } from '../advice/platform.ts';
+import { sayOn } from '../advice/render.ts';
+import { type Wording, words } from '../advice/wording.ts';
 import { mebibytes } from '../mebibytes.ts';
 import { blocker, type Finding } from './finding.ts';
 
@@ -5,6 +8,8 @@ import { blocker, type Finding } from './finding.ts';
 const safetyFactor = 1.1;
 
 export interface SpaceDemand {
+  /** The node that has the disk. Absent for this node. */
+  readonly node?: string;
   /** An existing directory on the disk. */
   readonly directory: string;
   /** How much the operation will write there. */
@@ -16,7 +21,11 @@ export interface SpaceDemand {
 }
 
 /** Blocks an operation that would not fit on the disk. */
-export function checkDiskSpace(demand: SpaceDemand, freeBytes: number): readonly Finding[] {
+export function checkDiskSpace(
+  demand: SpaceDemand,
+  freeBytes: number,
+  platform?: Platform,
+): readonly Finding[] {
   const { directory, bytes, reserveBytes = 0, operation } = demand;
   const neededBytes = Math.ceil(bytes * safetyFactor) + reserveBytes;
   if (freeBytes >= neededBytes) return [];
@@ -25,8 +34,12 @@ export function checkDiskSpace(demand: SpaceDemand, freeBytes: number): readonly
   return [
     blocker(
       `Not enough disk space in ${directory}: ${mebibytes(freeBytes, 0)} is free, and ${operation} needs ${mebibytes(neededBytes, 0)}${reserve}.`,
-      'Enlarge the disk or delete files, such as old data that e2d moved aside (member.* in the data directory).',
+      sayOn(platform)`${makeSpace(demand.node)}`,
       'E2D_DISK_FULL',
     ),
   ];
+}
+
+export function makeSpace(node?: string): Wording {
+  return words`${{ action: 'enlarge-disk', ...(node && { of: node }) }} or delete files, such as old data that e2d moved aside (member.* in the data directory).`;
 }

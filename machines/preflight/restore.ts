@@ -1,3 +1,5 @@
+import type { Platform } from '../advice/platform.ts';
+import { sayOn } from '../advice/render.ts';
 import type { OperatorRestoreRequest } from '../facts.ts';
 import { isNodeOfReportedMember } from '../membership/members-without-e2d.ts';
 import type { StatusReport } from '../status-report.ts';
@@ -29,13 +31,14 @@ export function checkRestore(
   source: RestoreSource,
   etcdVersion: string | null,
   disk: RestoreDisk | null,
+  platform?: Platform,
 ): readonly Finding[] {
   const demand = { bytes: source.neededBytes, operation: 'the restore' };
   return [
-    ...checkVersion(source, etcdVersion),
+    ...checkVersion(source, etcdVersion, platform),
     ...(disk === null || disk.freeBytes === null
       ? []
-      : checkDiskSpace({ ...demand, directory: disk.dataDir }, disk.freeBytes)),
+      : checkDiskSpace({ ...demand, directory: disk.dataDir }, disk.freeBytes, platform)),
   ];
 }
 
@@ -47,6 +50,7 @@ export function checkPeerDisks(
   { neededBytes }: RestoreSource,
   kind: OperatorRestoreRequest['kind'],
   { members, peers }: Pick<StatusReport, 'members' | 'peers'>,
+  platform?: Platform,
 ): readonly Finding[] {
   const joinsLater = kind === 'rebuild';
   const demand = joinsLater
@@ -58,7 +62,11 @@ export function checkPeerDisks(
     .flatMap(({ name, diskFreeBytes }) =>
       diskFreeBytes === undefined
         ? []
-        : checkDiskSpace({ ...demand, directory: `the data directory of ${name}` }, diskFreeBytes),
+        : checkDiskSpace(
+            { ...demand, directory: `the data directory of ${name}`, node: name },
+            diskFreeBytes,
+            platform,
+          ),
     )
     .map((finding) => (joinsLater ? warning(finding.cause, finding.remedy) : finding));
 }
@@ -66,13 +74,15 @@ export function checkPeerDisks(
 function checkVersion(
   { name, etcdVersion: written }: RestoreSource,
   installed: string | null,
+  platform?: Platform,
 ): readonly Finding[] {
   if (written === null || installed === null) return [];
+  const say = sayOn(platform);
   if (stepBetween(written, installed) < 0) {
     return [
       blocker(
         `${name} was written by etcd ${written}, which the installed etcd ${installed} cannot read.`,
-        `Restart e2d with --etcd-version ${written.split('.', 2).join('.')}, or choose another source.`,
+        say`${{ action: 'use-etcd', verb: 'restart', version: written.split('.', 2).join('.') }}, or choose another source.`,
         'E2D_SNAPSHOT_NEWER',
       ),
     ];

@@ -1,3 +1,5 @@
+import type { Platform } from '../advice/platform.ts';
+import { sayOn } from '../advice/render.ts';
 import type { ClusterDesiredState, EtcdChecksum, EtcdSettings } from '../desired-state.ts';
 import { checksumOf } from '../versions/checksums.ts';
 import { knownProblemsOf, notesOn } from '../versions/known-problems.ts';
@@ -43,14 +45,18 @@ export interface DataVersions {
 }
 
 /** S23: blocks a version that cannot use the member's data, before the running etcd is stopped. */
-export function checkDataVersion(version: string, data: DataVersions): readonly Finding[] {
+export function checkDataVersion(
+  version: string,
+  data: DataVersions,
+  platform?: Platform,
+): readonly Finding[] {
   if (data.mayDowngrade && hasDowngrade(data.ran, version)) return [];
   const conflict = versionConflictWithData(version, versionOfData(version, data) ?? data.ran);
   if (conflict === null) return [];
   return [
     blocker(
       `etcd ${version} cannot use this member's data: ${conflict.sentence} (S23).`,
-      `Stay on etcd ${minorOf(data.ran)}, or ${conflict.remedy}.`,
+      sayOn(platform)`Stay on etcd ${minorOf(data.ran)}, or ${conflict.remedy}.`,
     ),
   ];
 }

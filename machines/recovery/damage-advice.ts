@@ -1,3 +1,4 @@
+import { runOn, words } from '../advice/wording.ts';
 import type { OfferedPoint, StoreFact } from '../backup/snapshot-facts.ts';
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity, Peer, PeerLog } from '../facts.ts';
@@ -174,7 +175,7 @@ function withUnchecked(
     if (!unchecked.some(({ isOwn }) => isOwn)) return [];
     if (store === 'none' || store === 'empty')
       return withoutBackup(survivors, reset).remedy(ifLost);
-    const text = `${ifLost}, pick a snapshot from "e2d snapshot list", and run "e2d recover --source ID" on a node with a working disk.`;
+    const text = words`${ifLost}, pick a snapshot from "e2d snapshot list", and ${runOn('a node with a working disk', 'recover', '--source', 'ID')}.`;
     return [takeAction('choose-backup', text)];
   };
   return {
@@ -216,7 +217,7 @@ function withoutBackup(
   }
   const repair = takeAction(
     'repair-disk',
-    'If you have a copy of a data directory, stop e2d and put it back. If you have a snapshot file, stop e2d, run "e2d snapshot restore FILE", and start e2d.',
+    words`If you have a copy of a data directory, ${{ action: 'stop' }} and put it back. If you have a snapshot file, ${{ action: 'run-offline', args: ['snapshot', 'restore', 'FILE'] }}.`,
   );
   return {
     reason: 'There is no backup. Only the damaged files are left, and e2d keeps them',

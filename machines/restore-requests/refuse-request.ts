@@ -1,3 +1,5 @@
+import { sayOn } from '../advice/render.ts';
+import { runOn } from '../advice/wording.ts';
 import { isOwnData } from '../backup/snapshot-id.ts';
 import { clusterView, type NodeContext } from '../context.ts';
 import { writesAreRefused } from '../defrag/quota.ts';
@@ -66,11 +68,9 @@ function refuseCancellation(context: RequestView, request: OperatorRestoreReques
   const isOwn = pinned === null || pinned.plan.coordinator === identity.nodeId;
   if (isOwn && context.order?.kind === 'goBack') return null;
   const requester = peers.find((peer) => proposesToReplace(peer, identity));
+  const say = sayOn(context.settings.platform);
   if (requester !== undefined) {
-    return (
-      'only the coordinator of the plan can cancel it. Run "e2d restore --call-off" on ' +
-      `${requester.name}`
-    );
+    return say`only the coordinator of the plan can cancel it. ${runOn([requester.name], 'restore', '--call-off')}`;
   }
   if (pinned === null) {
     return 'there is nothing to cancel, because this node has not acknowledged a plan';
@@ -121,8 +121,9 @@ function refuseRollback(context: RequestView, request: OperatorRestoreRequest): 
   }
   const { requiredSize } = identity;
   const listed = votersOf(context.observation?.members ?? []).length;
+  const say = sayOn(context.settings.platform);
   if (identity.wantedSize !== undefined || listed > requiredSize) {
-    const cancelHint = `run "e2d cluster set --size ${requiredSize}" to cancel it`;
+    const cancelHint = say`${{ action: 'resize', size: requiredSize }} to cancel it`;
     return (
       `the cluster is being resized from ${requiredSize} to ${desiredSizeOf(identity)} members, and ` +
       `has ${listed} voters now. Wait for the resize to finish, or ${cancelHint}`

@@ -1,3 +1,5 @@
+import { sayOn } from '../advice/render.ts';
+import { runThere, words } from '../advice/wording.ts';
 import type { ClusterView, NodeContext } from '../context.ts';
 import type { ClusterDesiredState, EtcdSettings } from '../desired-state.ts';
 import type { EtcdLaunch, Member, Peer } from '../facts.ts';
@@ -306,7 +308,9 @@ function fallbackMessages(context: SettingsView): readonly string[] {
     .filter((member) => member.id !== identity.memberId && isRefusedBy(member, context))
     .map((member) => {
       const text = peers.find((peer) => isNodeOfMember(peer, member))?.fallback;
-      return `${memberName(member)} ${text ?? 'fell back. Run "e2d status" there for the cause'}`;
+      const name = memberName(member);
+      const hint = words`fell back. ${runThere([name], 'status')} for the cause`;
+      return sayOn(context.settings.platform)`${name} ${text ?? hint}`;
     });
   // Until the previous binary answers or fails, it is not known whether the fallback works.
   const isDecided = own !== null && (own.hasServed === true || own.failure !== undefined);

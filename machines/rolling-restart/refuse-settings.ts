@@ -1,3 +1,6 @@
+import type { Platform } from '../advice/platform.ts';
+import { sayOn } from '../advice/render.ts';
+import { machine, option, outsideHelm } from '../advice/wording.ts';
 import type { EtcdSettings } from '../desired-state.ts';
 import { timeoutsIn } from './next-settings.ts';
 
@@ -28,13 +31,11 @@ export const minimums: EtcdSettings['flags'] = {
  * Returns why these flags cannot be used on all members, or null if nothing forbids them. Only etcd
  * itself can tell whether it knows a flag.
  */
-export function refuseSettings(flags: EtcdSettings['flags']): string | null {
+export function refuseSettings(flags: EtcdSettings['flags'], platform?: Platform): string | null {
   const perMachineFlag = perMachineFlags.find((flag) => flag in flags);
+  const say = sayOn(platform);
   if (perMachineFlag !== undefined) {
-    return (
-      `etcd's --${perMachineFlag} is specific to each machine. Set it with --etcd-extra-args on ` +
-      'each node'
-    );
+    return say`etcd's --${perMachineFlag} is specific to each ${machine}. Set it with ${option('etcd-extra-args')}${outsideHelm(' on each node')}`;
   }
   const limited = Object.keys(minimums).filter((flag) => flag in flags);
   const malformed = limited.find((flag) => Number.isNaN(Number(flags[flag])));

@@ -1,3 +1,6 @@
+import type { Platform } from '../advice/platform.ts';
+import { sayOn } from '../advice/render.ts';
+import { option, setOptions, type Wording, words } from '../advice/wording.ts';
 import type { Member } from '../facts.ts';
 import { isSecure } from '../schemes.ts';
 
@@ -41,7 +44,10 @@ const progressLabels: Readonly<Record<TlsProgress, string>> = {
 };
 
 /** Describes the progress of the TLS migration and its next step. Null if none is in progress. */
-export function tlsProgressMessage(members: readonly MemberProgress[]): string | null {
+export function tlsProgressMessage(
+  members: readonly MemberProgress[],
+  platform?: Platform,
+): string | null {
   const found = steps.flatMap((step) => {
     const names = members.filter(({ standing }) => standing === step).map(({ name }) => name);
     return names.length === 0 ? [] : [{ step, names }];
@@ -49,7 +55,7 @@ export function tlsProgressMessage(members: readonly MemberProgress[]): string |
   const [earliest] = found;
   if (earliest === undefined || (found.length === 1 && isFirstOrLast(earliest.step))) return null;
   const listed = found.map(({ step, names }) => `${names.join(', ')} ${progressLabels[step]}`);
-  return `TLS migration: ${listed.join('; ')}. ${nextStep(earliest)}`;
+  return sayOn(platform)`TLS migration: ${listed.join('; ')}. ${nextStep(earliest)}`;
 }
 
 /** Before and after the migration, every member uses a single scheme. */
@@ -60,20 +66,14 @@ function isFirstOrLast(step: TlsProgress): boolean {
 /**
  * Returns the next step for the members that are furthest behind, because the others wait for them.
  */
-function nextStep({ step, names }: { step: TlsProgress; names: readonly string[] }): string {
-  const nameList = names.join(', ');
+function nextStep({ step, names }: { step: TlsProgress; names: readonly string[] }): Wording {
+  const inTurn = { nodes: names.join(', '), oneAtATime: true };
   switch (step) {
     case 'plain':
-      return (
-        `Next: restart ${nameList} with --tls-migration=prepare, one at a time. After its ` +
-        'restart, a node stays plain until it gets the membership lock'
-      );
+      return words`Next: ${setOptions(option('tls-migration', 'prepare'), inTurn)}. After its restart, a node stays plain until it gets the membership lock`;
     case 'prepared':
-      return `Next: restart ${nameList} with --tls-migration=switch, one at a time`;
+      return words`Next: ${setOptions(option('tls-migration', 'switch'), inTurn)}`;
     default:
-      return (
-        `Clients can still use plain HTTP. Switch all clients to https, then restart ${nameList} ` +
-        'without --tls-migration, one at a time'
-      );
+      return words`Clients can still use plain HTTP. Switch all clients to https, then ${setOptions(option('tls-migration'), { ...inTurn, without: true })}`;
   }
 }

@@ -1,3 +1,4 @@
+import { option, outsideHelm, setOptions, type Wording, words } from '../advice/wording.ts';
 import type { Identity } from '../facts.ts';
 import { isRestoredAlone } from '../lifecycle/restored-alone.ts';
 import { isSameAddress } from '../quorum.ts';
@@ -5,10 +6,13 @@ import { isSecure } from '../schemes.ts';
 import type { TlsListing } from './listing.ts';
 import type { TlsProgress } from './progress.ts';
 
+const prepare = option('tls-migration', 'prepare');
+const switchOver = option('tls-migration', 'switch');
+
 export interface RefusedStep {
   /** The message for the operator. */
   readonly sentence: string;
-  readonly remedy: string;
+  readonly remedy: Wording;
 }
 
 /** How a node is configured to listen for the other members. */
@@ -54,15 +58,11 @@ function refuseSkippedSteps(peerUrl: string): RefusedStep {
   return isSecure(peerUrl)
     ? {
         sentence: 'This node serves plain HTTP, and cannot change to TLS in one step.',
-        remedy:
-          'Restart it with --tls-migration=prepare, then with --tls-migration=switch, then ' +
-          'without that flag.',
+        remedy: words`${setOptions(prepare, { nodes: 'it' })}, then with ${switchOver}, then without that flag.`,
       }
     : {
         sentence: 'This node serves only TLS, and cannot change to plain HTTP in one step.',
-        remedy:
-          'Restart it with its TLS flags and --tls-migration=switch, then with ' +
-          '--tls-migration=prepare, then without TLS flags.',
+        remedy: words`${setOptions([outsideHelm('its TLS flags and '), switchOver], { nodes: 'it' })}, then with ${prepare}, then ${{ action: 'without-tls' }}.`,
       };
 }
 
@@ -72,7 +72,7 @@ function refuseTls(ownUrls: readonly string[], listing: TlsListing | null): Refu
       sentence:
         'The other members connect to this node only over plain HTTP, so it cannot switch to ' +
         'peer TLS yet.',
-      remedy: 'First restart each node with --tls-migration=prepare, one at a time.',
+      remedy: words`First ${setOptions(prepare, { nodes: 'each node', oneAtATime: true })}.`,
     };
   }
   const plain = namesAt(listing, ['plain']);
@@ -80,9 +80,7 @@ function refuseTls(ownUrls: readonly string[], listing: TlsListing | null): Refu
     ? null
     : {
         sentence: `These members cannot connect to this node over TLS yet: ${plain}.`,
-        remedy:
-          'Restart this node and those members with --tls-migration=prepare. Continue when ' +
-          '"e2d status" shows that every member is prepared.',
+        remedy: words`${setOptions(prepare, { nodes: 'this node and those members' })}. Continue when "e2d status" shows that every member is prepared.`,
       };
 }
 
@@ -91,9 +89,7 @@ function refuseReturnToHttp(ownUrls: readonly string[]): RefusedStep | null {
     ? null
     : {
         sentence: 'The other members connect to this node only over TLS.',
-        remedy:
-          'First start it with --tls-migration=switch, so that it is listed with both http and ' +
-          'https.',
+        remedy: words`First ${setOptions(switchOver, { verb: 'start', nodes: 'it' })}, so that it is listed with both http and https.`,
       };
 }
 
@@ -103,9 +99,7 @@ function refuseWithoutTls(listing: TlsListing | null): RefusedStep | null {
     ? null
     : {
         sentence: `Without TLS, this node cannot reach the members that listen over TLS: ${secure}.`,
-        remedy:
-          'Start this node and all others with --tls-migration=prepare before you turn off TLS ' +
-          'on any of them.',
+        remedy: words`${setOptions(prepare, { verb: 'start', nodes: 'this node and all others' })} before you turn off TLS on any of them.`,
       };
 }
 

@@ -1,3 +1,4 @@
+import type { Wording } from '../advice/wording.ts';
 import type { EtcdChecksum } from '../desired-state.ts';
 import { type Hazard, hazards, type UpgradeHazard, type VersionRange } from './hazards.ts';
 
@@ -5,7 +6,7 @@ import { type Hazard, hazards, type UpgradeHazard, type VersionRange } from './h
 export interface VersionConflict {
   /** The message for the operator. */
   readonly sentence: string;
-  readonly remedy: string;
+  readonly remedy: Wording;
 }
 
 /** The versions in the cluster that an etcd is about to run in. */
@@ -29,7 +30,7 @@ export function versionConflictWithData(own: string, last: string): VersionConfl
   if (step < 0) {
     return {
       sentence: `the data was last used by etcd ${last}, and etcd ${own} cannot read it`,
-      remedy: `start e2d with --etcd-version ${minorOf(last)}`,
+      remedy: [{ action: 'use-etcd', version: minorOf(last) }],
     };
   }
   if (step > 1)
@@ -79,7 +80,7 @@ export function versionConflictWithCluster(
       sentence:
         `the cluster runs etcd ${minorOf(cluster)}, and this node's etcd ${own} is too old to ` +
         'join it',
-      remedy: `start e2d with --etcd-version ${minorOf(cluster)}`,
+      remedy: [{ action: 'use-etcd', version: minorOf(cluster) }],
     };
   }
   if (step > 1)

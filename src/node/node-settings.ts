@@ -4,6 +4,7 @@ import { e2dVersion } from '../base/config/e2d-version.ts';
 import { chartFields } from '../base/config/fields.ts';
 import type { NodeConfig, SnapshotConfig } from '../base/config/node-config.ts';
 import { parseStoreUrl } from '../base/config/store-url.ts';
+import { platformOf } from '../base/errors/say.ts';
 
 /** How long a learner must stay close to the leader before it is promoted (S13). */
 const learnerSteadyMs = 100;
@@ -18,6 +19,7 @@ export function settingsOf(
   config: NodeConfig,
   perStart: Pick<NodeSettings, 'nonce' | 'jitter' | 'machine' | 'zone' | 'lifecycleHooks'>,
 ): NodeSettings {
+  const platform = platformOf(process.env);
   return {
     peerUrl: config.urls.peerAdvertise,
     ...(config.tls?.migration ? { peerUrls: bothSchemesOf(config.urls.peerAdvertise) } : {}),
@@ -46,6 +48,7 @@ export function settingsOf(
     ...perStart,
     ...(config.zone === null ? {} : { zone: config.zone }),
     e2dVersion: e2dVersion(),
+    ...('pod' in platform && { platform }),
   };
 }
 

@@ -4,6 +4,7 @@ import {
   type Ban,
   findBanned,
   findLongFunctions,
+  findProseForOtherNodes,
   findSentenceMatches,
   findSpreadArguments,
   findWideLines,
@@ -102,6 +103,10 @@ describe('the code', () => {
     expect(files.flatMap(findSentenceMatches)).toEqual([]);
   });
 
+  test('suggests a command for another node only as a step', () => {
+    expect(readFiles(/^(src|machines)\/.*\.ts$/).flatMap(findProseForOtherNodes)).toEqual([]);
+  });
+
   test('of the charts is pure', () => {
     const files = readFiles(/^machines\/.*\.ts$/);
     expect(files.flatMap((file) => findBanned(file, impurities))).toEqual([]);
@@ -128,6 +133,15 @@ describe('the project', () => {
 
 describe('each of these checks', () => {
   const file = (text: string) => ({ path: 'src/node/x.ts', text });
+
+  test.each([
+    [`'Run "e2d recover" on n2'`, 1],
+    [`'Run "e2d recover" ' +\n  'there'`, 1],
+    [`'On every node, stop e2d, run "e2d reset"'`, 1],
+    [`'Run "e2d recover" on this node'`, 0],
+  ])('finds in %j %i commands for another node', (text, count) => {
+    expect(findProseForOtherNodes(file(text))).toHaveLength(count);
+  });
 
   test('finds a long function and a long line', () => {
     const body = 'a();\n'.repeat(69);

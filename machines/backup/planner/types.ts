@@ -1,3 +1,4 @@
+import type { Platform } from '../../advice/platform.ts';
 import type { SkippedSnapshot } from '../candidates.ts';
 import type { ChainPoint, JoinedChain, Segment, WriteTimeRange } from '../change-log-segments.ts';
 import type { CoverageRecord } from '../coverage-records.ts';
@@ -80,6 +81,7 @@ export interface Requester {
   readonly nodes?: RestoringNodes | undefined;
   readonly etcdVersion: string;
   readonly keyIds: readonly string[];
+  readonly platform?: Platform | undefined;
   /** Snapshots that failed in this restore, with the reason. */
   readonly unusable?: ReadonlyMap<string, string>;
   /** The keys of segments that failed in this restore. */

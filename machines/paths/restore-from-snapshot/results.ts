@@ -1,3 +1,5 @@
+import { sayOn } from '../../advice/render.ts';
+import { runThere } from '../../advice/wording.ts';
 import type { ErrorInfo, OperatorRestoreRequest, PinnedSnapshot } from '../../facts.ts';
 import { message } from '../../messages.ts';
 import { nodesUnableToRollBack, withoutEtcdForCopy } from '../../restore-requests/claims.ts';
@@ -38,15 +40,17 @@ export function recordRestoreError(context: RestoreContext, fault: ErrorInfo): R
 /** Ends the request and reports why, so that it cannot run unexpectedly hours later (S2). */
 export function failForOtherNodes(context: RestoreContext): RestoreUpdate {
   const names = nodesUnableToRollBack(context).map(({ name }) => name);
-  const text = `${names.join(' and ')} cannot prepare the snapshot. Run "e2d status" there for the cause`;
+  const say = sayOn(context.settings.platform);
+  const text = say`${names.join(' and ')} cannot prepare the snapshot. ${runThere(names, 'status')} for the cause`;
   return recordRestoreError(context, { code: 'E2D_RESTORE_FAILED', message: text });
 }
 
 /** Ends the request. Writes have not been blocked yet. */
 export function failForMissingBinary(context: RestoreContext): RestoreUpdate {
-  const names = withoutEtcdForCopy(context).join(' and ');
-  const version = context.order?.etcdVersion;
-  const text = `${names} cannot download etcd ${version}. Run "e2d status" there for the cause`;
+  const names = withoutEtcdForCopy(context);
+  const version = context.order?.etcdVersion ?? '';
+  const say = sayOn(context.settings.platform);
+  const text = say`${names.join(' and ')} cannot download etcd ${version}. ${runThere(names, 'status')} for the cause`;
   return recordRestoreError(context, { code: 'E2D_RESTORE_FAILED', message: text });
 }
 

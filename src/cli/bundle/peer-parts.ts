@@ -1,10 +1,12 @@
 import { resolve } from 'node:path';
+import { option, runThere } from '../../../machines/advice/wording.ts';
 import { readTlsFile } from '../../adapters/x509/read-tls-file.ts';
 import { type Address, hostPort, parseAddress } from '../../base/config/address.ts';
 import { defaultControlPort } from '../../base/config/control-config.ts';
 import { hostOf } from '../../base/config/host-of.ts';
 import type { OptionValues } from '../../base/config/options.ts';
 import { textWithRemedy } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import { readKnownAddresses } from '../../cluster/peers/known-addresses.ts';
 import { bundleLimits } from '../../tools/inspect-page/page/bundle-format.ts';
 import { type CollectOptions, emptyPart, type NodePart, settingsIn } from './node-part.ts';
@@ -51,7 +53,7 @@ async function askPeer({ name, host, port }: Peer, first: NodePart, options: Pee
   const missing = (why: string) => emptyPart(name ?? host, source, `Not collected: ${why}`);
   if (port === null) {
     return missing(
-      'the admin API (--control-addr) is not enabled. Run "e2d inspect --bundle FILE" there too.',
+      say`the admin API (${option('control-addr')}) is not enabled. ${runThere('that node', 'inspect', '--bundle', 'FILE')} too.`,
     );
   }
   const { 'client-cert': certificate, 'client-key': key } = options.values;

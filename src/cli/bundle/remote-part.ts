@@ -1,9 +1,11 @@
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
 import { z } from 'zod';
+import { runOn } from '../../../machines/advice/wording.ts';
 import { systemClock } from '../../base/clock/clock.ts';
 import { formatDuration } from '../../base/config/durations.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import { maxSegmentBytes } from '../../node/bundle/state-files.ts';
 import {
   bundleLimits,
@@ -43,8 +45,7 @@ export async function remotePart(node: RemoteNode, options: CollectOptions): Pro
     return { name, source, status, ...(await askOverview(node, options.sinceMs)) };
   } catch (error) {
     const warning = isUnknownMethod(error)
-      ? `Status only: its e2d (${version}) is too old to send logs. ` +
-        'Run "e2d inspect --bundle FILE" on it with a newer binary, or copy <state-dir>/events.'
+      ? say`Status only: its e2d (${version}) is too old to send logs. ${runOn('it', 'inspect', '--bundle', 'FILE')} with a newer binary, or copy <state-dir>/events.`
       : `Status only: ${textOf(error)}`;
     return { ...emptyPart(name, source, warning), status };
   }

@@ -13,7 +13,7 @@ import type { RestoreReceipt } from '../../cluster/restore/receipt.ts';
 import { toWireRequest } from '../../node/admin-api/wire-request.ts';
 import { formatAge } from '../output/amounts.ts';
 import { verifySocket } from './control-socket.ts';
-import { isUnknownToOlderNode } from './older-nodes.ts';
+import { isUnknownToOlderNode, markCommandsOfOlderNode } from './older-nodes.ts';
 import { connectTo, remoteConnectionError } from './remote-connection.ts';
 import { formatNodeAddress, type RemoteNode } from './remote-node.ts';
 
@@ -63,7 +63,7 @@ export async function askNode(
     typeof node === 'string'
       ? await askLocal(node).catch((problem) => explainForBackup(node, problem))
       : await askRemote(node);
-  const answer = parse(line, target);
+  const answer = parse(line, target, request);
   if ('error' in answer) throw refusedError(answer.error);
   if ('result' in answer) return answer.result;
   throw invalidResponseError(target);
@@ -148,9 +148,11 @@ function exchange(
   });
 }
 
-function parse(line: string, socketPath: string): object {
+function parse(line: string, socketPath: string, { method }: ControlRequest): object {
+  // A bundle holds files, which must arrive unchanged.
+  const hasCommands = method !== 'bundle' && line.includes('"e2d ');
   try {
-    const answer: unknown = JSON.parse(line);
+    const answer: unknown = JSON.parse(line, hasCommands ? markCommandsOfOlderNode : undefined);
     if (typeof answer === 'object' && answer !== null) return answer;
   } catch (error) {
     throw invalidResponseError(socketPath, error);

@@ -42,3 +42,16 @@ export function isUnknownToOlderNode(message: string): boolean {
 export function isDeniedByOlderNode(message: string): boolean {
   return message.includes('takes the role of an operator');
 }
+
+/** Releases before 0.5.0 say only in words that a command is for other nodes. */
+const commandForOthers =
+  /"e2d [^"\n]*"(?= (?:there|on)\b)|(?<=top e2d on [^"\n]{1,500}, run |on every node, stop e2d, run )"e2d reset"/g;
+
+/**
+ * A reviver for responses. It quotes those commands as a step with `on` is rendered today, so that
+ * they never get the flags of the queried node. `why` is the user's reason for a pause.
+ */
+export function markCommandsOfOlderNode(key: string, value: unknown): unknown {
+  if (typeof value !== 'string' || key === 'why' || !value.includes('"e2d ')) return value;
+  return value.replace(commandForOthers, (quoted) => `\`${quoted.slice(1, -1)}\``);
+}

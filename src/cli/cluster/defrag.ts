@@ -8,12 +8,13 @@ import type { DefragmentationOutcome } from '../../../machines/defrag/outcomes.t
 import { isQuotaUsageLow } from '../../../machines/defrag/quota.ts';
 import { blockersIn, type Finding } from '../../../machines/preflight/finding.ts';
 import { memberName } from '../../../machines/quorum.ts';
-import type { Advice } from '../../../machines/remedy.ts';
+import { type Advice, renderAdvice } from '../../../machines/remedy.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../base/clock/clock.ts';
 import { formatDuration } from '../../base/config/durations.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
+import { platformOf } from '../../base/errors/say.ts';
 import { enforcePreflight } from '../../base/preflight/enforce.ts';
 import { describeLargestPrefixes } from '../../cluster/defrag/database-log-events.ts';
 import {
@@ -174,7 +175,8 @@ function runDefragmentation(
 }
 
 function blockedError(blocker: NonNullable<DefragmentationOutcome['obstacle']>): E2dError {
-  const { command, remedies }: Partial<Advice> = blocker.kind === 'refused' ? blocker.refusal : {};
+  const { command, remedies }: Partial<Advice> =
+    blocker.kind === 'refused' ? renderAdvice(blocker.refusal, platformOf(process.env)) : {};
   const firstStep = remedies?.[0]?.kind === 'command' ? `First run: ${command}` : command;
   return new E2dError(`Defragmentation stopped: ${describeDefragBlocker(blocker)}.`, {
     code: 'E2D_DEFRAG_HELD_UP',

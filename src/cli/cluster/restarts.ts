@@ -1,3 +1,4 @@
+import { runThere } from '../../../machines/advice/wording.ts';
 import type { EtcdSettings } from '../../../machines/desired-state.ts';
 import type { ClusterRecord, Member } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
@@ -12,6 +13,7 @@ import type { RestartReport } from '../../../machines/status-report.ts';
 import { readClusterRequests } from '../../adapters/etcd/e2d-keys/cluster-requests.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
+import { say } from '../../base/errors/say.ts';
 import { probeCluster } from '../../cluster/membership/transfer-leadership.ts';
 import { countOf } from '../output/amounts.ts';
 import type { ClusterCall, QuorumConnection } from './cluster-session.ts';
@@ -182,7 +184,7 @@ export function describeEtcdFlags(flags: EtcdSettings['flags']): string {
 
 /** An earlier e2d reports only the names of the members that fell back. */
 function settingsRefusedError({ refusedBy, fallbacks, advice }: RestartReport): E2dError {
-  const cause = fallbacks?.join(' ') ?? 'Run "e2d status" there for the cause.';
+  const cause = fallbacks?.join(' ') ?? say`${runThere(refusedBy, 'status')} for the cause.`;
   return new E2dError(
     sanitize(`etcd failed to start with these settings on ${joinWithAnd(refusedBy)}. ${cause}`),
     { code: 'E2D_SETTINGS_REFUSED', remedy: advice ?? 'Change them with "e2d cluster set".' },

@@ -8,6 +8,7 @@ import { readClusterRequests } from '../../adapters/etcd/e2d-keys/cluster-reques
 import { defaultFlags } from '../../adapters/etcd/flags/default-flags.ts';
 import { badConfig } from '../../base/config/bad-config.ts';
 import { extraArgumentProblems } from '../../base/config/extra-arguments.ts';
+import { platformOf } from '../../base/errors/say.ts';
 import { probeCluster } from '../../cluster/membership/transfer-leadership.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
@@ -61,7 +62,7 @@ function refuseBadSettings(
   { command }: Invocation,
 ): void {
   const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-  const refusal = refuseSettings(flags) ?? quotaRefusal;
+  const refusal = refuseSettings(flags, platformOf(process.env)) ?? quotaRefusal;
   const problems = [...extraArgumentProblems(args), ...(refusal === null ? [] : [refusal])];
   if (problems.length > 0) {
     const messages = problems.map((one) => `${one}.`);

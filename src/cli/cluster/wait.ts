@@ -1,4 +1,4 @@
-import { outsideHelm, words } from '../../../machines/advice/wording.ts';
+import { outsideHelm, runOn, words } from '../../../machines/advice/wording.ts';
 import { blocker, type Finding } from '../../../machines/preflight/finding.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 import { adviceText } from '../../../machines/remedy.ts';
@@ -132,7 +132,10 @@ function clusterBlocker({ pause, peers, members }: StatusReport): Finding | null
   const stuck = peers.find((peer) => peer.needsOperator && isUnhealthy(peer.name));
   return stuck === undefined
     ? null
-    : blocker(`etcd on ${stuck.name} is down.`, `Run "e2d status" on ${stuck.name} for the cause.`);
+    : blocker(
+        `etcd on ${stuck.name} is down.`,
+        say`${runOn([stuck.name], 'status')} for the cause.`,
+      );
 }
 
 /** Returns a finding if a member has no running e2d to restart or repair it. */

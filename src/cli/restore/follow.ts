@@ -1,3 +1,4 @@
+import { runOn, words } from '../../../machines/advice/wording.ts';
 import type { InspectReport } from '../../../machines/inspect-report.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { isTransientControlError } from '../client/control-client.ts';
@@ -102,7 +103,7 @@ function blockedError({ noun }: RestoreWatch, message: string, command: string):
 function unknownOutcomeError({ noun }: RestoreWatch, message: string): E2dError {
   return new E2dError(`The outcome of the ${noun} is unknown: ${message}.`, {
     code: 'E2D_RESTORE_UNFINISHED',
-    remedy: 'Do not repeat the request until "e2d status" on the other nodes shows the outcome.',
+    remedy: words`Do not repeat the request until ${{ action: 'command', args: ['status'], on: 'the other nodes' }} shows the outcome.`,
   });
 }
 
@@ -138,9 +139,7 @@ function unresponsiveError(watch: RestoreWatch, unknownReason: string | null): E
     `The ${watch.noun} has not finished: the e2d that accepted the request is not responding.`,
     {
       code: 'E2D_RESTORE_UNFINISHED',
-      remedy:
-        'If it has exited, start it again. Run "e2d status" on any node to see whether the ' +
-        `${watch.noun} continues.`,
+      remedy: words`If it has exited, start it again. ${runOn('any node', 'status')} to see whether the ${watch.noun} continues.`,
     },
   );
 }
@@ -148,7 +147,7 @@ function unresponsiveError(watch: RestoreWatch, unknownReason: string | null): E
 /** Explains how to cancel a rollback request. Empty for other kinds, which cannot be cancelled. */
 function cancelHint(kind: RestoreWatch['kind']): string {
   return kind === 'goBack'
-    ? ' To cancel it, run "e2d restore --call-off" on this node before all nodes are ready.'
+    ? ' To cancel it, run "e2d restore --call-off" before all nodes are ready.'
     : '';
 }
 

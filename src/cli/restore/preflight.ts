@@ -7,6 +7,7 @@ import {
   type RestoreSource,
 } from '../../../machines/preflight/restore.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
+import { platformOf } from '../../base/errors/say.ts';
 import { enforcePreflight } from '../../base/preflight/enforce.ts';
 import { askRestoreDisk } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
@@ -45,9 +46,10 @@ export async function preflightRestore(
     'E2D_RESTORE_REFUSED',
   );
   const data = source ?? localDataSource(disk);
+  const platform = platformOf(process.env);
   const findings = [
-    ...checkRestore(data, report.etcd.version, disk),
-    ...checkPeerDisks(data, order.kind, report),
+    ...checkRestore(data, report.etcd.version, disk, platform),
+    ...checkPeerDisks(data, order.kind, report, platform),
   ];
   enforcePreflight(
     blockerReason === null ? findings : [refusal, ...findings],

@@ -1,3 +1,4 @@
+import { runThere } from '../../../machines/advice/wording.ts';
 import { reportedTestOutcome } from '../../../machines/backup/defects.ts';
 import { describeOwner } from '../../../machines/backup/owners.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
@@ -8,6 +9,7 @@ import type { StatusReport } from '../../../machines/status-report.ts';
 import { endOfHistory, pointArgument } from '../../../machines/suggested-command.ts';
 import { expiryLines } from '../../adapters/etcd/data-dir/expire-moved-aside.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
+import { say } from '../../base/errors/say.ts';
 import {
   discardedRangeOf,
   peerDataBlocker,
@@ -98,8 +100,7 @@ export function renderRebuild(preview: PreviewInput): string {
       salvage === undefined || (isSameLineage && salvage.revision <= entry.record.revision)
         ? []
         : [
-            `The database on ${name} is readable up to revision ${salvage.revision}. To keep ` +
-              'that data, run "e2d recover" there instead.',
+            say`The database on ${name} is readable up to revision ${salvage.revision}. To keep that data, ${runThere([name], 'recover')} instead.`,
           ],
   );
   return [

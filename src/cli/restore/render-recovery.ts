@@ -1,3 +1,4 @@
+import { machine, runOn, runThere } from '../../../machines/advice/wording.ts';
 import { parseRestorePointName } from '../../../machines/backup/snapshot-id.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { isSameAddress } from '../../../machines/quorum.ts';
@@ -11,6 +12,7 @@ import type { MemberReport, StatusReport } from '../../../machines/status-report
 import { describeUnknown, isUnknown } from '../../../machines/verdict.ts';
 import { expiryLines } from '../../adapters/etcd/data-dir/expire-moved-aside.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
+import { say } from '../../base/errors/say.ts';
 import { describeUnknownData, type RecoveryView } from '../../cluster/recovery/plan-recovery.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
@@ -125,8 +127,7 @@ function membersOtherThan(peers: StatusReport['peers'], report: StatusReport): r
 function partitionWarning(unreachable: readonly string[]): readonly string[] {
   return [
     `Warning: ${joinWithAnd(unreachable)} may still be serving clients behind a network partition.`,
-    '  Recovery would then create a second writable cluster. First run "e2d status" on each ' +
-      'machine.',
+    say`  Recovery would then create a second writable cluster. First ${runOn(say`each ${machine}`, 'status')}.`,
     '  If enough members still have their disks, start them instead. Then no writes are lost.',
   ];
 }
@@ -278,7 +279,7 @@ export function damageLines({ node, etcd, peers }: StatusReport): readonly strin
     'Their number is unknown.',
     ...unchecked.map(
       (name) =>
-        `The database on ${name} may still be readable. Run "e2d recover" there to check it.`,
+        say`The database on ${name} may still be readable. ${runThere([name], 'recover')} to check it.`,
     ),
   ];
 }

@@ -23,11 +23,11 @@ export function terminalWithNodeFlags(
     invocation.command.printsData !== true &&
     !isOn('json', invocation) &&
     commandFlag('format', invocation) === defaultFormat;
+  const complete = (text: string) => withDoubleQuotes(addNodeFlags(text, invocation));
   return {
     ...terminal,
-    out: (text, kind) =>
-      terminal.out(isHumanReadable ? addNodeFlags(text, invocation) : text, kind),
-    err: (text, kind) => terminal.err(addNodeFlags(text, invocation), kind),
+    out: (text, kind) => terminal.out(isHumanReadable ? complete(text) : text, kind),
+    err: (text, kind) => terminal.err(complete(text), kind),
   };
 }
 
@@ -52,16 +52,26 @@ export function reportWithNodeFlags<Report extends ReportMessages>(
   return { ...report, waitingFor: waits, next: withFlags(next), warnings: warnings.map(withFlags) };
 }
 
-/**
- * Matches the text after a command that is meant for another node: `"e2d status" there says why`.
- */
-const otherNodePattern = /^[^"]*" (there|on)\b/;
+/** Backticks only tell `addNodeFlags` that a command is for other nodes. Users see usual quotes. */
+function withDoubleQuotes(text: string): string {
+  const masked = maskArguments(text);
+  const quotes = [...masked.matchAll(/`e2d\s[^`]*`/g)].flatMap(({ index, 0: call }) => [
+    index,
+    index + call.length - 1,
+  ]);
+  return text.replaceAll('`', (quote, at: number) => (quotes.includes(at) ? '"' : quote));
+}
+
+/** A quoted argument is the user's text, even if it looks like a command or a flag. */
+function maskArguments(text: string): string {
+  return text.replace(quotedWords, (word) => '_'.repeat(word.length));
+}
 
 /**
- * A command starts a line, or follows a quote, a colon, `$(` or a receipt's label `to undo`.
- * Elsewhere the same words are prose, such as the reason for a pause.
+ * A command starts a line, or follows a quote, a colon, `$(`, `kubectl exec` or a receipt's label
+ * `to undo`. Elsewhere the same words are prose, such as the reason for a pause.
  */
-const commandStart = '(?=e2d )(?<=^ *|^ *to undo +|"|: +|\\$\\()';
+const commandStart = '(?=e2d )(?<=^ *|^ *to undo +|["`]|: +| exec -it \\S+ -- |\\$\\()';
 
 /**
  * Adds flags to the commands in a text so that they reach the queried node, as in `e2d recover
@@ -95,8 +105,7 @@ export function addNodeFlags(text: string, caller: Caller, env: Environment = pr
   );
   const cluster = given.get('cluster-name');
   const instance = cluster === undefined ? '' : `@${shellQuote(cluster)}`;
-  // A quoted argument is the user's text, even if it looks like a command or a flag.
-  const masked = text.replace(quotedWords, (word) => '_'.repeat(word.length));
+  const masked = maskArguments(text);
   return text.replace(calls, (line: string, words: string | undefined, at: number) => {
     if (!masked.startsWith(line, at)) return line;
     if (words === undefined)
@@ -104,9 +113,11 @@ export function addNodeFlags(text: string, caller: Caller, env: Environment = pr
     const rest = masked.slice(at + line.length);
     // `e2d replay FILE` reads only that file.
     if (words === 'replay' && /^ [^-]/.test(rest)) return line;
-    // `$(e2d endpoints)` appears inside a command for another node.
-    const isElsewhere = text[at - 1] === '(' || otherNodePattern.test(rest);
-    const [present = ''] = /^[^"]*/.exec(rest) ?? [];
+    const hasExec = text.endsWith(' -- ', at);
+    const isInThisPod = exec !== '' && text.endsWith(exec, at);
+    // A step with `on` is rendered in backticks, or for its pod. `$(e2d endpoints)` runs anywhere.
+    const isElsewhere = hasExec ? !isInThisPod : ['`', '('].includes(text.charAt(at - 1));
+    const [present = ''] = /^[^"`]*/.exec(rest) ?? [];
     const known = byWords.get(words)?.flags ?? {};
     const applicable = [...given].filter(
       ([option]) =>
@@ -118,6 +129,6 @@ export function addNodeFlags(text: string, caller: Caller, env: Environment = pr
     );
     const isForThisNode = 'data-dir' in known && words !== 'run' && !isElsewhere;
     const added = applicable.map(([option, text]) => `--${option} ${shellQuote(text)}`);
-    return [isForThisNode ? exec + line : line, ...added].join(' ');
+    return [isForThisNode && !hasExec ? exec + line : line, ...added].join(' ');
   });
 }

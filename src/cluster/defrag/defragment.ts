@@ -21,6 +21,7 @@ import { defragmentationPrefix } from '../../adapters/etcd/e2d-keys/keys.ts';
 import { desiredStateReader } from '../../adapters/etcd/e2d-keys/pause.ts';
 import { pause } from '../../base/clock/pause.ts';
 import { startPolling } from '../../base/clock/polling.ts';
+import { platformOf } from '../../base/errors/say.ts';
 import { attemptLock, type ClusterDeps, stepOptionsOf } from '../membership/locked-work.ts';
 import { type MembershipLock, releaseLock } from '../membership/membership-lock.ts';
 import { type EtcdCluster, probeCluster } from '../membership/transfer-leadership.ts';
@@ -68,7 +69,9 @@ export async function findFragmentedDatabases(
   return databases.filter(shouldDefragmentAutomatically).map((database) => {
     const member = observed.members.find(({ id }) => id === database.memberId);
     // Nothing is urgent here, so unknown disk space is also a reason to wait (S1).
-    const [finding] = member ? checkDefragmentationSpace(member, database.inUseBytes, disks) : [];
+    const [finding] = member
+      ? checkDefragmentationSpace(member, database.inUseBytes, disks, platformOf(process.env))
+      : [];
     return finding === undefined ? database : { ...database, blocker: findingText(finding) };
   });
 }
@@ -98,7 +101,12 @@ export async function preflightDefragmentation(
     unfinishedAdditions: [],
     ...(desiredState.pause && { pause: desiredState.pause }),
   };
-  return checkDefragmentation(databases, evidence, (await deps.disks?.()) ?? []);
+  return checkDefragmentation(
+    databases,
+    evidence,
+    (await deps.disks?.()) ?? [],
+    platformOf(process.env),
+  );
 }
 
 /**

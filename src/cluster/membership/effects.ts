@@ -5,6 +5,7 @@ import { cancelRestoredDowngrade } from '../../adapters/etcd/client/downgrade.ts
 import { requireQuorumOf } from '../../adapters/etcd/client/require-quorum.ts';
 import { readClusterRecord } from '../../adapters/etcd/e2d-keys/cluster-record.ts';
 import { writeRestoredRecord } from '../../adapters/etcd/e2d-keys/restored-record.ts';
+import { say } from '../../base/errors/say.ts';
 import type { Effects } from '../shared/effects.ts';
 import { peersOf } from '../shared/resources.ts';
 import { toErrorInfo } from '../shared/to-error-data.ts';
@@ -110,7 +111,7 @@ async function refuseJoin(
   await requireOwnCluster();
   const requested = { ordered: requestedVersions(record), checksums: record?.etcdChecksums };
   const conflict = await host.fitEtcd({ ...versions, ...requested }, signal);
-  return conflict && { rule: 'S23', sentence: `${conflict.sentence}: ${conflict.remedy}` };
+  return conflict && { rule: 'S23', sentence: say`${conflict.sentence}: ${conflict.remedy}` };
 }
 
 /**

@@ -1,3 +1,4 @@
+import { runOn, runThere } from '../../../machines/advice/wording.ts';
 import { parseRestorePointName, parseSnapshotId } from '../../../machines/backup/snapshot-id.ts';
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
@@ -9,8 +10,9 @@ import {
   type Source,
   type Survivor,
 } from '../../../machines/recovery/rank-sources.ts';
-import { abandonBackup, type Remedy, runCommand } from '../../../machines/remedy.ts';
+import { abandonBackup, type Remedy, remedyText, runCommand } from '../../../machines/remedy.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
+import { platformOf, say } from '../../base/errors/say.ts';
 import type { RestorablePoint } from '../backup/listing/restorable-points.ts';
 import { RefusalWithRemedies, recoverableLineage, refused } from './refusals.ts';
 import type { LatestLineage, StoredSources } from './stored-sources.ts';
@@ -126,7 +128,8 @@ function recommendedSource(
     commandFor,
   });
   const ownData = `run "${commandFor('this-node')}" for this node's data, or pass --source ID for a snapshot.`;
-  const mostComplete = remedies[0] === undefined ? '' : ` ${remedies[0].text}`;
+  const platform = platformOf(process.env);
+  const mostComplete = remedies[0] === undefined ? '' : ` ${remedyText(remedies[0], platform)}`;
   if (stored.latest.lineage === null) {
     throw new RefusalWithRemedies(
       stored.latest.sentence,
@@ -137,8 +140,10 @@ function recommendedSource(
   if (withUnknownRevision.length > 0) {
     throw new RefusalWithRemedies(
       `${describeUnknownData(withUnknownRevision)}, and may be newer than every known source.`,
-      'Wait until etcd responds there, or run "e2d status" there to see why it does not. To ' +
-        `continue anyway, ${ownData}${mostComplete}`,
+      say`Wait until etcd responds there, or ${runThere(
+        withUnknownRevision.map(({ name }) => name),
+        'status',
+      )} to see why it does not. To continue anyway, ${ownData}${mostComplete}`,
       [...remedies, runCommand(['recover', '--source', 'this-node'])],
     );
   }
@@ -146,7 +151,9 @@ function recommendedSource(
     // A learner's data or a backup of another lineage can still be used, but only by name.
     const isStoreUseless = remedies.length === 0 && stored.snapshots.length > 0;
     const rest = isStoreUseless ? [abandonBackup()] : remedies;
-    const otherwise = rest[0]?.text ?? 'Run "e2d status" to see the other options.';
+    const otherwise = rest[0]
+      ? remedyText(rest[0], platform)
+      : 'Run "e2d status" to see the other options.';
     throw new RefusalWithRemedies(
       'There is no usable source to rebuild the cluster from.',
       `Bring back a member or the backup store, or choose a snapshot with --source. ${otherwise}`,
@@ -159,7 +166,7 @@ function recommendedSource(
   const { name } = source.survivor;
   throw new RefusalWithRemedies(
     `The most complete data is on ${name}, not on this node.`,
-    `Run "e2d recover" on ${name}, or choose another source with --source.`,
+    say`${runOn([name], 'recover')}, or choose another source with --source.`,
     [[], ['--source', 'this-node']].map((flags) =>
       runCommand(['recover', ...flags], { on: [name] }),
     ),

@@ -1,3 +1,4 @@
+import { runOn } from '../../../machines/advice/wording.ts';
 import { lineagesAlongside, otherClustersOf } from '../../../machines/backup/copies.ts';
 import { currentLineage } from '../../../machines/backup/lineages.ts';
 import type { RestoreRequest } from '../../../machines/backup/planner/types.ts';
@@ -15,6 +16,7 @@ import type { RestoreSource } from '../../../machines/preflight/restore.ts';
 import { isNodeOfMember } from '../../../machines/quorum.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
+import { say } from '../../base/errors/say.ts';
 import { runWithPlan } from '../backup/change-log/follow-plan.ts';
 import type { BackupReader } from '../backup/listing/backup-reader.ts';
 import {
@@ -123,8 +125,7 @@ export function planRestoreRequest(target: RestoreTarget) {
   if (blocker !== null) {
     throw refused(
       `Cannot restore a snapshot now: ${blocker}.`,
-      'Nothing was changed. Bring that cluster back. If too few members are left, run ' +
-        '"e2d recover" on one of them.',
+      say`Nothing was changed. Bring that cluster back. If too few members are left, ${runOn('one of them', 'recover')}.`,
     );
   }
   return { order, leftBehind: discardedRangeOf(target) };

@@ -1,3 +1,4 @@
+import { runOn } from '../../../machines/advice/wording.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import type { Remedy } from '../../../machines/remedy.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
@@ -17,7 +18,7 @@ export function restoreModeOf(report: StatusReport): RestoreMode {
   if (awaitsRestore(report)) return 'approve';
   if (quorum.state === 'held' && cluster.lineage !== null) return 'goBack';
   if (quorum.witnesses.length > 0)
-    throw localEtcdOnlyError(report, 'Run "e2d restore" on one of those nodes.');
+    throw localEtcdOnlyError(report, say`${runOn('one of those nodes', 'restore')}.`);
   if (quorum.state === 'lost') {
     throw refused(
       'Cannot roll back the cluster: it has lost quorum.',

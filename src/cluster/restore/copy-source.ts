@@ -1,4 +1,5 @@
 import { basename } from 'node:path';
+import { runOn } from '../../../machines/advice/wording.ts';
 import { highestRevision } from '../../../machines/backup/highest-revision.ts';
 import type { RestorePlan, RestoreRequest } from '../../../machines/backup/planner/types.ts';
 import type { RestoreSourceReading } from '../../../machines/backup/snapshot-facts.ts';
@@ -12,6 +13,7 @@ import type { RestoreFromConfig } from '../../base/config/node-config.ts';
 import { isTime } from '../../base/config/restore-from.ts';
 import { parseStoreUrl } from '../../base/config/store-url.ts';
 import { E2dError, textOf, textWithRemedy } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import { requirePlan, runWithPlan } from '../backup/change-log/follow-plan.ts';
 import { parseRestoreRequest } from '../backup/change-log/point-names.ts';
 import { BackupReader } from '../backup/listing/backup-reader.ts';
@@ -87,10 +89,8 @@ export class CopySource {
     const { snapshot: pinned, coordinator, members } = plan;
     if (pinned === undefined || (await deps.staging.hasContent(pinned.sha256))) return;
     const snapshot = { ...pinned, id: idInSource(pinned.id) ?? pinned.id };
-    const name = members.find(({ nodeId }) => nodeId === coordinator)?.name;
-    const remedy =
-      `This node needs the same content as ${name}. To choose again instead, stop all nodes, ` +
-      'run "e2d reset" on each, and start them again.';
+    const name = members.find(({ nodeId }) => nodeId === coordinator)?.name ?? 'the coordinator';
+    const remedy = say`This node needs the same content as ${name}. To choose again instead, stop all nodes, ${runOn('each', 'reset')}, and start them again.`;
     await this.#use(
       deps.signal,
       (snapshots) => fetchPlanned({ ...plan, snapshot }, { ...deps, snapshots }),

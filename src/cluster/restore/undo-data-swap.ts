@@ -1,5 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { runOn, words } from '../../../machines/advice/wording.ts';
 import type { DataOwner } from '../../../machines/disk-facts.ts';
 import { hasMember } from '../../adapters/etcd/data-dir/member-layout.ts';
 import { moveAside, movedAsideAt, moveIntoPlace } from '../../adapters/etcd/data-dir/move-aside.ts';
@@ -60,7 +61,6 @@ async function findPreRestoreData(dataDir: string): Promise<string | null> {
 function cannotUndoError(problem: string): E2dError {
   return new E2dError(`Cannot undo the restore on this node: ${problem}.`, {
     code: 'E2D_RESTORE_FAILED',
-    remedy:
-      'To continue with the remaining data, run "e2d recover" on the node with the latest data.',
+    remedy: words`To continue with the remaining data, ${runOn('the node with the latest data', 'recover')}.`,
   });
 }

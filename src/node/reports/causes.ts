@@ -1,3 +1,4 @@
+import { runThere } from '../../../machines/advice/wording.ts';
 import type { NodeContext } from '../../../machines/context.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import {
@@ -15,6 +16,7 @@ import type {
   WaitReport,
 } from '../../../machines/status-report.ts';
 import { type StatusWarning, warningsOfKind } from '../../../machines/status-warning.ts';
+import { say } from '../../base/errors/say.ts';
 import { formatWholeSeconds } from '../../cluster/backup/reports/snapshot-status.ts';
 import { electionWindowMs, slowAboveMs } from '../metrics-history.ts';
 
@@ -32,7 +34,8 @@ export function causeWarnings(
     ({ liveness, etcdCrashLoops }) => liveness === 'alive' && etcdCrashLoops,
   );
   const ofPeers = crashingPeers.map(
-    ({ name }) => `etcd on ${name} is in a crash loop. Run "e2d status" there for the cause`,
+    ({ name }) =>
+      say`etcd on ${name} is in a crash loop. ${runThere([name], 'status')} for the cause`,
   );
   return [
     ...warningsOfKind('authentication', [credentialsWarning(context)]),
@@ -52,9 +55,9 @@ export function credentialsWarning(context: NodeContext): string | null {
   if (!isAccessDenied(context)) return null;
   const error = context.probe?.wrongPassword;
   if (error !== undefined) {
-    return `e2d cannot log in to etcd, so it cannot take backups or replace members: ${error}. Correct the password file; e2d reads it again without a restart. After a restore, add the password from the time of the backup as a second line`;
+    return say`e2d cannot log in to etcd, so it cannot take backups or replace members: ${error}. Correct ${{ action: 'password-file' }}; e2d reads it again without a restart. After a restore, add the password from the time of the backup as a second line`;
   }
-  const byPassword = 'Set --etcd-user and --etcd-password-file to a user with the root role';
+  const byPassword = say`Set ${{ action: 'login-options' }} to a user with the root role`;
   const remedy = isSecure(context.settings.clientUrl)
     ? `${byPassword}, or run "e2d etcd auth enable --ca-key FILE" to make the CN of its client certificate an etcd user`
     : byPassword;
@@ -92,7 +95,7 @@ export function slowDiskWarning(member: MemberMetricsReport): string | null {
     slowSyncs(member.walFsync, 'WAL fsyncs', slowAboveMs.walFsync),
     slowSyncs(member.backendCommit, 'backend commits', slowAboveMs.backendCommit),
   ].filter((text) => text !== null);
-  return `the disk of ${member.name} is slow: within ${formatWholeSeconds(member.periodMs)}, ${figures.join(', and ')}. Stop other I/O on that disk, or move etcd to a faster one`;
+  return say`the disk of ${member.name} is slow: within ${formatWholeSeconds(member.periodMs)}, ${figures.join(', and ')}. ${{ action: 'speed-up-disk' }}`;
 }
 
 function slowSyncs(syncs: SyncReport, what: string, limitMs: number): string | null {

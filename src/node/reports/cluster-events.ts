@@ -1,3 +1,4 @@
+import { option } from '../../../machines/advice/wording.ts';
 import {
   idInSource,
   isOwnData,
@@ -23,6 +24,7 @@ import { leftOnRequest } from '../../../machines/membership/size.ts';
 import { isListedAt, quorumOf, votersOf } from '../../../machines/quorum.ts';
 import type { RuleId } from '../../../machines/rules.ts';
 import { formatDuration } from '../../base/config/durations.ts';
+import { say } from '../../base/errors/say.ts';
 import { finalSnapshotLogEvents } from '../../cluster/backup/reports/final-snapshot-log-events.ts';
 import { failedRestoreTestWarning } from '../../cluster/backup/reports/restore-test-status.ts';
 import {
@@ -203,12 +205,9 @@ function peerEvents(): (step: Step) => readonly LogEvent[] {
         const timeout = formatDuration(settings.policy.healthCheckTimeoutMs);
         const nextStep =
           isMember && mayReplace(members, peers)
-            ? '. If the cluster keeps quorum, a new node can replace this member after ' +
-              `${timeout} (--health-check-timeout)`
+            ? say`. ${{ action: 'expect-replacement', timeout }}`
             : '';
-        const message =
-          `${name} at ${peerUrl} is unreachable: its machine, its e2d or the network is ` +
-          `down${nextStep}`;
+        const message = say`${name} at ${peerUrl} is unreachable: its ${{ action: 'node-parts' }} is down${nextStep}`;
         return [{ level: 'warn', news: 'node.dead', sentence: message }];
       }
       if (liveness === 'left' && previous.has(name) && previous.get(name) !== 'left') {
@@ -289,7 +288,7 @@ function restoreEvents(): (step: Step) => readonly LogEvent[] {
     if (event.type === 'xstate.done.actor.installSnapshot' && snapshot !== undefined) {
       const copied = idInSource(snapshot.id);
       if (copied !== null) {
-        const url = context.settings.restoreFrom?.url ?? '--restore-from';
+        const url = context.settings.restoreFrom?.url ?? say`${option('restore-from')}`;
         const message = `creating the cluster from ${url} at revision ${snapshot.revision} (snapshot ${copied})`;
         return [{ level: 'info', news: 'cluster.restored', rule: 'S4', sentence: message }];
       }

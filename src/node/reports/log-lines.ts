@@ -1,3 +1,4 @@
+import { clusterSize } from '../../../machines/advice/wording.ts';
 import { capitalize } from '../../../machines/capitalize.ts';
 import type { NodeContext } from '../../../machines/context.ts';
 import type { Member } from '../../../machines/facts.ts';
@@ -5,13 +6,14 @@ import type { InstalledOutcome } from '../../../machines/installed-etcd/facts.ts
 import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import { leftOnRequest } from '../../../machines/membership/size.ts';
 import { memberName } from '../../../machines/quorum.ts';
-import { adviceText } from '../../../machines/remedy.ts';
+import { adviceText, renderAdvice } from '../../../machines/remedy.ts';
 import { lastRequestedSettings } from '../../../machines/rolling-restart/next-settings.ts';
 import { refusesSettings } from '../../../machines/rolling-restart/progress.ts';
 import { actorEndOf } from '../../../machines/runtime/actor-end.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import { statePath } from '../../../machines/state-path.ts';
+import { platformOf, say } from '../../base/errors/say.ts';
 import type { Log } from '../../base/log/create-log.ts';
 import type { DriverEntry } from '../../cluster/shared/effects.ts';
 import type { LogEvent } from '../../cluster/shared/log-events.ts';
@@ -46,7 +48,8 @@ export function logSteps(
     if (decided !== null && decided.kind !== 'refuse' && description !== decision) {
       const { kind, rule, reason, facts } = decided;
       const path = kind === 'act' ? { path: decided.path } : {};
-      const whatHelps = kind === 'act' ? null : adviceText(decided);
+      const whatHelps =
+        kind === 'act' ? null : adviceText(renderAdvice(decided, platformOf(process.env)));
       const help = whatHelps === null ? {} : { whatHelps };
       const hasLostDisk = facts['ownData'] === 'none' && facts['memberId'] !== null;
       const level = kind === 'ask' || hasLostDisk ? 'warn' : 'info';
@@ -140,7 +143,9 @@ function logExit(log: Log, snapshot: NodeSnapshot, format: (text: string) => str
     log.info({ kind }, 'This member left the cluster as requested.');
   } else if (snapshot.matches({ active: { running: { etcd: 'obstructed' } } })) {
     const text = `${format(lastExit.sentence)} etcd stays down until this is fixed.`;
-    log.warn({ kind, whatHelps: stuck(snapshot)?.command }, text);
+    const wait = stuck(snapshot);
+    const whatHelps = wait && renderAdvice(wait, platformOf(process.env)).command;
+    log.warn({ kind, whatHelps }, text);
   } else if (refusesSettings(snapshot.context) && !snapshot.context.fallback?.hasServed) {
     const { version } = lastRequestedSettings(identity);
     const requested =
@@ -181,10 +186,7 @@ function repeatedFailureFilter(): (entry: DriverEntry) => boolean {
 function ignoredSizeMessage({ settings, identity }: NodeContext): string | null {
   const { requiredSize, memberId } = identity;
   if (memberId === null || settings.requiredSize === requiredSize) return null;
-  return (
-    `Ignoring -n ${settings.requiredSize}, because the cluster size is ${requiredSize}. Run ` +
-    `"e2d cluster set --size ${settings.requiredSize}" to change it.`
-  );
+  return say`Ignoring ${clusterSize(settings.requiredSize)}, because the cluster size is ${requiredSize}. ${{ action: 'resize', size: settings.requiredSize }} to change it.`;
 }
 
 /** Adds a full stop, and capitalizes the text unless it begins with a name. */

@@ -1,3 +1,4 @@
+import { machine, words } from '../../../machines/advice/wording.ts';
 import type { NodeContext } from '../../../machines/context.ts';
 import type { Peer } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
@@ -56,14 +57,14 @@ function movedAddressWait({ identity: { movedFrom }, peers }: NodeContext): Wait
   const remedy =
     addressHolder === undefined
       ? `run "ip addr add ${host} dev INTERFACE" here, and restart only this node with --host ${host}`
-      : `swap the addresses of this machine and ${addressHolder.name}, which has ${host} now, and restart both`;
+      : words`swap the addresses of this ${machine} and ${addressHolder.name}, which has ${host} now, and restart both`;
   return {
     rule: 'S10',
     sentence:
       'quorum is lost, and the other members still expect this member at its old address ' +
       `${movedFrom}`,
     ...advise(
-      takeAction('repair-network', `If the addresses of all nodes have changed, ${remedy}.`),
+      takeAction('repair-network', words`If the addresses of all nodes have changed, ${remedy}.`),
     ),
   };
 }
@@ -197,7 +198,7 @@ function unknownMembersWait(context: NodeContext): WaitReport {
     ...(advice !== null && areAllUp
       ? advise(
           runCommand(['recover'], {
-            when: "Unless a machine that is down has this cluster's data",
+            when: words`Unless a ${machine} that is down has this cluster's data`,
           }),
         )
       : advice),
@@ -244,7 +245,7 @@ function recoveryAdvice(context: NodeContext, present: number, voters: number): 
     ? advise(
         takeAction(
           'start-members',
-          'Start the machines that are down, or fix the network to them.',
+          words`${{ action: 'start-missing', nodes: 'the machines that are down' }}, or fix the network to them.`,
         ),
         recovery,
       )

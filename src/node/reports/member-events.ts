@@ -1,3 +1,4 @@
+import { runThere } from '../../../machines/advice/wording.ts';
 import type { NodeContext } from '../../../machines/context.ts';
 import type { MemberId } from '../../../machines/facts.ts';
 import {
@@ -5,6 +6,7 @@ import {
   membersWithoutE2d,
 } from '../../../machines/membership/members-without-e2d.ts';
 import type { MemberReport } from '../../../machines/status-report.ts';
+import { say } from '../../base/errors/say.ts';
 import { memberReports, namesOf } from '../../cluster/membership/member-reports.ts';
 import type { DriverEntry } from '../../cluster/shared/effects.ts';
 import type { LogEvent } from '../../cluster/shared/log-events.ts';
@@ -22,19 +24,17 @@ const reportAfterMs = 10_000;
 const problemMessages = {
   etcd: {
     begins: (name: string) =>
-      `etcd on ${name} is unresponsive. Its e2d is running and handling this. Run "e2d status" ` +
-      'there for details',
+      say`etcd on ${name} is unresponsive. Its e2d is running and handling this. ${runThere([name], 'status')} for details`,
     ends: (name: string) => `etcd on ${name} is responding again`,
   },
   stuck: {
     begins: (name: string) =>
-      `etcd on ${name} is unresponsive, and needs an operator. Run "e2d status" there for details`,
+      say`etcd on ${name} is unresponsive, and needs an operator. ${runThere([name], 'status')} for details`,
     ends: (name: string) => `etcd on ${name} is responding again`,
   },
   e2d: {
     begins: (name: string) =>
-      `etcd on ${name} is serving, but its e2d is unreachable, so nothing would restart it ` +
-      "after a crash. Start e2d there, or give it this node's gossip key",
+      say`etcd on ${name} is serving, but its e2d is unreachable, so nothing would restart it after a crash. ${{ action: 'revive-e2d' }}`,
     ends: (name: string) => `e2d on ${name} is reachable again`,
   },
 } as const;

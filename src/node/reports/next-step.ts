@@ -1,3 +1,4 @@
+import { machine, runThere } from '../../../machines/advice/wording.ts';
 import { writesAreRefused } from '../../../machines/defrag/quota.ts';
 import type { Peer } from '../../../machines/facts.ts';
 import { takeoverOf } from '../../../machines/lifecycle/clean-shutdown.ts';
@@ -6,9 +7,9 @@ import { isNodeOfReportedMember } from '../../../machines/membership/members-wit
 import { desiredSizeOf, hasDataOfDepartedMember } from '../../../machines/membership/size.ts';
 import { restartsUnderWay } from '../../../machines/rolling-restart/progress.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
-import { shellQuote } from '../../../machines/shell-quote.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type { MemberReport, StatusReport } from '../../../machines/status-report.ts';
+import { say } from '../../base/errors/say.ts';
 import { describeRestoreSteps } from '../../cluster/backup/reports/restore-steps.ts';
 import { formatWholeSeconds } from '../../cluster/backup/reports/snapshot-status.ts';
 import { namesOf } from '../../cluster/membership/member-reports.ts';
@@ -84,10 +85,10 @@ function unconfirmedStep({ members }: NextStepInputs): string {
 function shutdownStep(snapshot: NodeSnapshot): string | null {
   if (snapshot.matches({ active: 'yielding' })) {
     if (takeoverOf(snapshot.context) !== null) {
-      return 'stop etcd on this node, because new machines took over its cluster (rule S29)';
+      return say`stop etcd on this node, because new ${machine}s took over its cluster (rule S29)`;
     }
     return snapshot.context.successor === null
-      ? "stop etcd on this node, because two machines have the same member's data (rule S22)"
+      ? say`stop etcd on this node, because two ${machine}s have the same member's data (rule S22)`
       : 'stop etcd on this node, because its cluster was replaced, and check the new cluster ' +
           '(rule S15)';
   }
@@ -148,8 +149,10 @@ function fullDatabaseStep(snapshot: NodeSnapshot): string | null {
     space?.kind === 'refused' ? `. The last attempt was postponed: ${space.refusal.sentence}` : '';
   const stuck = snapshot.context.peers.filter(isStuck);
   return stuck.length > 0
-    ? 'the database is full, so etcd rejects writes. An operator is needed on ' +
-        `${namesOf(stuck)}. Run "e2d status" there for details`
+    ? say`the database is full, so etcd rejects writes. An operator is needed on ${namesOf(stuck)}. ${runThere(
+        stuck.map(({ name }) => name),
+        'status',
+      )} for details`
     : `free space in the database. etcd rejects writes until then${postponed}`;
 }
 
@@ -180,8 +183,7 @@ function membershipStep({ context }: NodeSnapshot, { members }: NextStepInputs):
   const timeLeft = (timeoutMs: number) =>
     formatWholeSeconds(Math.max(0, timeoutMs - (lastMs - sinceMs)));
   return ground === 'gone'
-    ? `wait for ${name} to return. If it is still down in ${timeLeft(healthCheckTimeoutMs)}, ` +
-        'a new node can replace it (rule S11)'
+    ? say`wait for ${name} to return. ${{ action: 'await-replacement', after: timeLeft(healthCheckTimeoutMs) }} (rule S11)`
     : `wait for the learner ${name} to catch up, then promote it. The attempt times out in ` +
         `${timeLeft(learnerTimeoutMs)} (rule S13)`;
 }
@@ -189,7 +191,10 @@ function membershipStep({ context }: NodeSnapshot, { members }: NextStepInputs):
 function stuckPeersStep({ context }: NodeSnapshot): string | null {
   const stuck = context.peers.filter(isStuck);
   if (stuck.length === 0) return null;
-  return `an operator is needed on ${namesOf(stuck)}. Run "e2d status" there for details`;
+  return say`an operator is needed on ${namesOf(stuck)}. ${runThere(
+    stuck.map(({ name }) => name),
+    'status',
+  )} for details`;
 }
 
 export function isStuck({ liveness, needsOperator }: Peer): boolean {
@@ -199,7 +204,7 @@ export function isStuck({ liveness, needsOperator }: Peer): boolean {
 function missingE2dStep({ withoutE2d }: NextStepInputs): string | null {
   return withoutE2d.length === 0
     ? null
-    : `an operator must start e2d on ${namesOf(withoutE2d)}, or give it this node's gossip key`;
+    : say`an operator must ${{ action: 'revive-e2d', on: namesOf(withoutE2d) }}`;
 }
 
 function unreachableMembersStep(
@@ -215,7 +220,7 @@ function unreachableMembersStep(
     alive.some((peer) => isNodeOfReportedMember(peer, member)),
   );
   return supervised.length === 0
-    ? `wait for ${namesOf(unreachable)}, where etcd and e2d are both unreachable. Start e2d there`
+    ? say`wait for ${namesOf(unreachable)}, where etcd and e2d are both unreachable. ${{ action: 'start-missing', nodes: 'e2d there' }}`
     : `wait for etcd on ${namesOf(supervised)} to respond. If it crashed or hangs, e2d restarts it`;
 }
 
@@ -239,9 +244,8 @@ function missingMembersStep({ context }: NodeSnapshot, { members }: NextStepInpu
   if (standbys.length > 0) return `wait for ${namesOf(standbys)} to join: ${sizeText}`;
   const [first] = removed;
   return first === undefined
-    ? `${sizeText}. Start e2d on another machine, and it joins automatically`
-    : `${sizeText}, and ${namesOf(removed)} ${removed.length === 1 ? 'was' : 'were'} removed by ` +
-        `request. Start e2d on another machine, or run "e2d node return ${shellQuote(first.name)}"`;
+    ? say`${sizeText}. ${{ action: 'fill-seat' }}`
+    : say`${sizeText}, and ${namesOf(removed)} ${removed.length === 1 ? 'was' : 'were'} removed by request. ${{ action: 'start-missing', nodes: 'e2d on another machine' }}, or ${{ action: 'run', args: ['node', 'return', first.name] }}`;
 }
 
 /** Describes the pending restarts for cluster-wide settings that an operator requested. */

@@ -1,3 +1,5 @@
+import { renderAdvice } from '../../../machines/remedy.ts';
+import { platformOf } from '../../base/errors/say.ts';
 import type { DriverEntry } from '../../cluster/shared/effects.ts';
 import type { LogEvent } from '../../cluster/shared/log-events.ts';
 import { permanentQuorumLoss } from './lost-quorum.ts';
@@ -17,7 +19,7 @@ export function recoveryEvents(): (step: Step) => readonly LogEvent[] {
     sinceMs = wait === null ? null : (sinceMs ?? atMs);
     if (wait === null || sinceMs === null || atMs - sinceMs < reportAfterMs) return [];
     isReported = true;
-    const { sentence, command: whatHelps } = wait;
+    const { sentence, command: whatHelps } = renderAdvice(wait, platformOf(process.env));
     return [{ level: 'error', news: 'quorum.lost', rule: 'S10', whatHelps, sentence }];
   };
 }

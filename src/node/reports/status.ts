@@ -1,3 +1,4 @@
+import { runThere } from '../../../machines/advice/wording.ts';
 import { etcdHasOutdatedCas } from '../../../machines/certificates/decisions.ts';
 import type { NodeContext } from '../../../machines/context.ts';
 import { writesAreRefused } from '../../../machines/defrag/quota.ts';
@@ -19,6 +20,7 @@ import { identityOfPlan } from '../../../machines/node/identities.ts';
 import { healthyVoters, leaderStatus, votersOf } from '../../../machines/quorum.ts';
 import { successorKnown } from '../../../machines/recovery/successor.ts';
 import { checkOf } from '../../../machines/recovery/survivor.ts';
+import { renderAdvice } from '../../../machines/remedy.ts';
 import { recoversFromOwnData } from '../../../machines/restore-requests/refuse-request.ts';
 import { restartsUnderWay, versionToCopyFor } from '../../../machines/rolling-restart/progress.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
@@ -44,6 +46,7 @@ import { isUnknown, type Verdicts } from '../../../machines/verdict.ts';
 import { failedCheckOf } from '../../adapters/etcd/probes/failed-check.ts';
 import type { Clock } from '../../base/clock/clock.ts';
 import type { EtcdLogin } from '../../base/config/node-config.ts';
+import { platformOf, say } from '../../base/errors/say.ts';
 import type { GroupStatus } from '../../cluster/auto-scaling/report.ts';
 import {
   type BackupInputs,
@@ -180,7 +183,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
     node: nodeReport(snapshot, inputs),
     verdicts,
     decision: decision && { rule: decision.rule, reason: decision.reason },
-    waitingFor: waiting,
+    waitingFor: waiting && renderAdvice(waiting, platformOf(process.env)),
     ...(isIdleSpare(context) && { isIdleSpare: true as const }),
     ...splitReport(context),
     needsOperator: needsOperator(snapshot) || (waiting?.command ?? null) !== null,
@@ -320,11 +323,15 @@ function peerWarnings({ peers }: NodeContext): readonly string[] {
   return [
     ...alive
       .filter(({ snapshotsFail }) => snapshotsFail)
-      .map(({ name }) => `snapshots on ${name} are failing. Run "e2d status" there for the cause`),
+      .map(
+        ({ name }) =>
+          say`snapshots on ${name} are failing. ${runThere([name], 'status')} for the cause`,
+      ),
     ...alive
       .filter(({ certificatesEnd }) => certificatesEnd)
       .map(
-        ({ name }) => `certificates on ${name} are expiring. Run "e2d status" there for details`,
+        ({ name }) =>
+          say`certificates on ${name} are expiring. ${runThere([name], 'status')} for details`,
       ),
     ...alive
       .filter(({ forbidsLearners }) => forbidsLearners)
@@ -333,7 +340,7 @@ function peerWarnings({ peers }: NodeContext): readonly string[] {
       ),
     ...alive
       .filter(isStuck)
-      .map(({ name }) => `${name} needs an operator. Run "e2d status" there for details`),
+      .map(({ name }) => say`${name} needs an operator. ${runThere([name], 'status')} for details`),
   ];
 }
 
@@ -605,10 +612,10 @@ function duplicateNodeWarnings({ identity, peers }: NodeSnapshot['context']): re
   const copies = alive.filter((one) =>
     alive.some((two) => one !== two && one.nodeId === two.nodeId),
   );
-  if (copies.length === 0) return [];
+  const [first] = copies;
+  if (first === undefined) return [];
   const named = copies.map(({ name, peerUrl }) => `${name} at ${peerUrl}`).join(' and ');
   return [
-    `${named} are clones of the same node (${copies[0]?.nodeId}). Give all but one of them an ` +
-      'empty disk',
+    say`${named} are clones of the same node (${first.nodeId}). ${{ action: 'discard-clones' }}`,
   ];
 }

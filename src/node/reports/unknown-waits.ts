@@ -1,3 +1,4 @@
+import { option, words } from '../../../machines/advice/wording.ts';
 import { advise, takeAction } from '../../../machines/remedy.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { WaitReport } from '../../../machines/status-report.ts';
@@ -16,7 +17,7 @@ export function waitWithoutEvidence(
   if (isUnknown(etcd) && etcd.cause === 'tls') {
     const check = takeAction(
       'replace-certificates',
-      'Check that --ca-cert has the whole chain of the server certificate, and that etcd accepts the client certificate. e2d retries automatically.',
+      words`Check that ${option('ca-cert')} has the whole chain of the server certificate, and that etcd accepts the client certificate. e2d retries automatically.`,
     );
     const sentence = `etcd may be serving, but e2d cannot check or back it up, because ${etcd.error}`;
     return { rule: 'S24', sentence, ...advise(check) };

@@ -1,3 +1,4 @@
+import { option, setOptions, type Wording, words } from '../../../machines/advice/wording.ts';
 import { isBackupDamage } from '../../../machines/backup/defects.ts';
 import { liveDataFillsQuota, writesAreRefused } from '../../../machines/defrag/quota.ts';
 import { adviceOnSource } from '../../../machines/lifecycle/restore-from.ts';
@@ -86,10 +87,13 @@ function failedUndoWait(snapshot: NodeSnapshot): WaitReport | null {
     rule: 'S15',
     sentence: `the rebuild was refused because the cluster had quorum again, and undoing it failed${cause}`,
     ...advise(
-      takeAction('fix-cause', 'Fix the cause, and restart e2d. It then undoes the rebuild.'),
+      takeAction(
+        'fix-cause',
+        words`Fix the cause, and ${{ action: 'restart' }}. It then undoes the rebuild.`,
+      ),
       takeAction(
         'move-data-aside',
-        'Or, if the other nodes have quorum, stop e2d, move the directory "member" out of the data directory, and start e2d again. This node then rejoins them.',
+        words`Or, if the other nodes have quorum, ${{ action: 'stop' }}, move the directory "member" out of the data directory, and ${{ action: 'start-again' }}. This node then rejoins them.`,
       ),
     ),
   };
@@ -108,7 +112,10 @@ function restoreWait(snapshot: NodeSnapshot): WaitReport | null {
     const message = `${state}: ${fault?.message ?? 'unknown cause'}`;
     // Other requests are dropped after a failure, so their cause does not keep the node waiting.
     const isRetried = order === null || order.kind === 'approve';
-    const free = takeAction('repair-disk', 'Free disk space. The restore continues automatically.');
+    const free = takeAction(
+      'repair-disk',
+      words`${{ action: 'enlarge-disk' }}, or free space on it. The restore continues automatically.`,
+    );
     const isFull = isRetried && fault?.code === 'E2D_DISK_FULL';
     const advice = isFull ? advise(free) : backupRemedies(snapshot.context);
     return { rule: 'S4', sentence: message, command: null, ...advice };
@@ -133,10 +140,9 @@ function restoreWait(snapshot: NodeSnapshot): WaitReport | null {
 const replaceFiles = 'Put the missing or damaged files back into the backup store.';
 
 /** S24: these errors show no missing or unreadable file. */
-const repairsByCode: Readonly<Record<string, string>> = {
-  E2D_SNAPSHOT_DIGEST:
-    'You can export the data unverified with "e2d snapshot get --skip-verification". If files in the backup store were changed, put the originals back, and restart e2d.',
-  E2D_SNAPSHOT_KEY: 'Restart e2d with the missing key in --snapshot-decryption-key-file.',
+const repairsByCode: Readonly<Record<string, Wording>> = {
+  E2D_SNAPSHOT_DIGEST: words`You can export the data unverified with "e2d snapshot get --skip-verification". If files in the backup store were changed, put the originals back, and ${{ action: 'restart' }}.`,
+  E2D_SNAPSHOT_KEY: words`${setOptions(['the missing key in ', option('snapshot-decryption-key-file')])}.`,
   E2D_SNAPSHOT_NEWER: 'Use the etcd version that wrote the snapshot, or a newer one.',
 };
 
@@ -309,7 +315,7 @@ function rivalClusterWait(snapshot: NodeSnapshot): WaitReport | null {
   const message = isContested ? rivalWarning(snapshot.context) : null;
   const choose = takeAction(
     'choose-cluster',
-    'Choose the cluster to keep. On every node of the other one, stop e2d and etcd, and move the directory "member" out of the data directory. Then start e2d again.',
+    words`Choose the cluster to keep. ${{ action: 'stop', on: 'every node of the other one', withEtcd: true }}, and move the directory "member" out of their data directories. Then ${{ action: 'start-again', on: 'each' }}.`,
   );
   return message === null ? null : { rule: 'S15', sentence: message, ...advise(choose) };
 }
@@ -318,7 +324,10 @@ function rivalClusterWait(snapshot: NodeSnapshot): WaitReport | null {
 export function stuck(snapshot: NodeSnapshot): WaitReport | null {
   const { lastExit, fault } = snapshot.context;
   if (snapshot.matches('awaitingDisk')) {
-    const repair = takeAction('repair-disk', 'Make the disk writable. e2d retries automatically.');
+    const repair = takeAction(
+      'repair-disk',
+      words`${{ action: 'make-writable' }}. e2d retries automatically.`,
+    );
     return { rule: null, sentence: fault?.message ?? 'a disk cannot be used', ...advise(repair) };
   }
   if (!snapshot.matches({ active: { running: { etcd: 'obstructed' } } })) return null;
@@ -327,7 +336,10 @@ export function stuck(snapshot: NodeSnapshot): WaitReport | null {
     sentence: lastExit?.sentence ?? 'etcd cannot start',
     ...advise(
       lastExit?.kind === 'bad-flags'
-        ? takeAction('change-flags', 'Correct --etcd-extra-args, and restart e2d.')
+        ? takeAction(
+            'change-flags',
+            words`Correct ${option('etcd-extra-args')}, and ${{ action: 'apply-options' }}.`,
+          )
         : takeAction('fix-cause', 'Fix this problem. e2d starts etcd again automatically.'),
     ),
   };

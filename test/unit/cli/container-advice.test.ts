@@ -17,7 +17,7 @@ test.each([
   expect(addNodeFlags(text, caller, { ...pod, E2D_CONTAINER: undefined })).toBe(text);
 });
 
-test.each(['Run "e2d status" on n2.', 'run "e2d pki gencerts --hosts a"', 'Use "e2d run".'])(
+test.each(['Run `e2d status` on n2.', 'run "e2d pki gencerts --hosts a"', 'Use "e2d run".'])(
   '%j is not a command for this pod',
   (text) => {
     expect(addNodeFlags(text, caller, pod)).toBe(text);

@@ -3,6 +3,7 @@ import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
+import { option } from '../../../machines/advice/wording.ts';
 import { advise, restartWith, runCommand } from '../../../machines/remedy.ts';
 import { withdrawalAdvice } from '../../../machines/rolling-restart/fallback.ts';
 import { inaccessibleData } from '../../../src/adapters/etcd/data-dir/inspect-data-dir.ts';
@@ -45,7 +46,7 @@ describe.each(awkwardCases)('a suggested command with %s', (_, text) => {
   test('in a member name or a flag value keeps it as one word', () => {
     const args = ['node', 'return', text];
     expect(wordsIn(advise(runCommand(args)).command)).toEqual(['e2d', ...args]);
-    expect(wordsIn(restartWith(['--a', text]).text, /with (.*)\.$/s)).toEqual(['--a', text]);
+    expect(wordsIn(restartWith(option('a', text)).text, /with (.*)\.$/s)).toEqual(['--a', text]);
     const settings = { settings: { flags: { cors: text } }, wantedSettings: { flags: {} } };
     expect(wordsIn(withdrawalAdvice(settings), /"e2d cluster set (.*)"\.$/s)).toEqual([
       '--etcd',

@@ -26,6 +26,7 @@ import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record
 import type { Bounds, StoredObject } from '../../../adapters/object-stores/object-store.ts';
 import { inParallel } from '../../../base/clock/in-parallel.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
+import { platformOf } from '../../../base/errors/say.ts';
 import { BrokenChangeLogError } from '../change-log/segments/change-log-errors.ts';
 import {
   buildChangeLog,
@@ -138,7 +139,11 @@ export class BackupReader {
   }
 
   requester(requester: RestoreRequester): Requester {
-    return { ...requester, keyIds: this.#store.keys.map(({ id }) => id) };
+    return {
+      ...requester,
+      keyIds: this.#store.keys.map(({ id }) => id),
+      platform: platformOf(process.env),
+    };
   }
 
   async plan(request: RestoreRequest, requester: RestoreRequester): Promise<RestorePlan | Refusal> {

@@ -9,6 +9,7 @@ import { digestOf } from '../../../../machines/digest.ts';
 import type { BootstrapPlan } from '../../../../machines/facts.ts';
 import { namedPoint, quotedCommand } from '../../../../machines/suggested-command.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
+import { platformOf } from '../../../base/errors/say.ts';
 import type { OpenSnapshots } from '../open-snapshots.ts';
 import type { RestoreRequester } from './backup-reader.ts';
 import type { Listing } from './read-catalogue.ts';
@@ -28,7 +29,11 @@ export function candidatesIn(
   { keys }: Pick<OpenSnapshots, 'keys'>,
   requester: RestoreRequester,
 ): Candidates {
-  return candidatesOf(listing, { ...requester, keyIds: keys.map(({ id }) => id) });
+  return candidatesOf(listing, {
+    ...requester,
+    keyIds: keys.map(({ id }) => id),
+    platform: platformOf(process.env),
+  });
 }
 
 /**

@@ -64,7 +64,7 @@ function untestedWalError({ member, binaries }: SurvivingDataRequest, entries: n
       code: 'E2D_RESTORE_REFUSED',
       remedy:
         'Nothing was changed. Upgrade e2d, or recover from another survivor or a snapshot. To ' +
-        'discard those requests, stop the node and run "e2d snapshot restore" on a copy of ' +
+        'discard those requests, stop the node and run "e2d snapshot restore" with a copy of ' +
         `${database}.`,
     },
   );

@@ -13,6 +13,7 @@ import { withClusterSettings } from '../../../adapters/etcd/flags/cluster-settin
 import type { NodeConfig } from '../../../base/config/node-config.ts';
 import { flagValueRedactor } from '../../../base/config/redact.ts';
 import { textOf } from '../../../base/errors/e2d-error.ts';
+import { platformOf } from '../../../base/errors/say.ts';
 import { probeDiskSpace } from '../../../base/preflight/disk-space.ts';
 import { parseFlags, startWithFlags, type TestLaunch } from './try-flags.ts';
 
@@ -66,11 +67,12 @@ async function checkData(
   { dataDir, trial, signal }: { dataDir: string; trial: TestLaunch; signal: AbortSignal },
 ): Promise<readonly Finding[]> {
   if (ran === null || ran === version) return [];
-  const versionFindings = checkDataVersion(version, {
+  const versions = {
     ran,
     inData: await readDataVersion(dataDir),
     mayDowngrade,
-  });
+  };
+  const versionFindings = checkDataVersion(version, versions, platformOf(process.env));
   if (!dropsV2(ran, version)) return versionFindings;
   try {
     return [

@@ -208,7 +208,7 @@ other                                     3     5000   4650      7 B       3h   
 and 4 more snapshots in the backup store
 
 Warning: m3 may still be serving clients behind a network partition.
-  Recovery would then create a second writable cluster. First run "e2d status" on each machine.
+  Recovery would then create a second writable cluster. First run \`e2d status\` on each machine.
   If enough members still have their disks, start them instead. Then no writes are lost.
 
 `,

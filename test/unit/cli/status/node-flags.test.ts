@@ -1,4 +1,9 @@
 import { expect, test } from 'vitest';
+import { sayOn } from '../../../../machines/advice/render.ts';
+import { runThere } from '../../../../machines/advice/wording.ts';
+import { advise, renderAdvice, resetNodes, runCommand } from '../../../../machines/remedy.ts';
+import { platformOf } from '../../../../src/base/errors/say.ts';
+import { markCommandsOfOlderNode } from '../../../../src/cli/client/older-nodes.ts';
 import { unmanagedMember } from '../../../../src/cli/cluster/wait.ts';
 import { commands } from '../../../../src/cli/commands.ts';
 import {
@@ -47,6 +52,7 @@ test('adds the cluster name to the service unit, but not to a help command', () 
 });
 
 test('all output of a command targets its node, except machine-readable output', () => {
+  const text = "e2d status, or `e2d restore '`e2d a`'` on n2";
   const outputOf = (words: string, ...options: readonly string[]) => {
     const command = commands.find((one) => one.words.join(' ') === words);
     if (command === undefined) throw new Error(`there is no e2d ${words}`);
@@ -62,15 +68,15 @@ test('all output of a command targets its node, except machine-readable output',
       argument: undefined,
       args: [],
     });
-    wrapped.out('e2d status');
-    wrapped.err('e2d status');
+    wrapped.out(text);
+    wrapped.err(text);
     return lines;
   };
-  const targeted = 'e2d status --data-dir true';
+  const targeted = 'e2d status --data-dir true, or "e2d restore \'`e2d a`\'" on n2';
   expect(outputOf('recover')).toEqual([targeted, targeted]);
-  expect(outputOf('cluster show', 'json')).toEqual(['e2d status', targeted]);
+  expect(outputOf('cluster show', 'json')).toEqual([text, targeted]);
   expect(outputOf('inspect')).toEqual([targeted, targeted]);
-  expect(outputOf('inspect', 'format')).toEqual(['e2d status', targeted]);
+  expect(outputOf('inspect', 'format')).toEqual([text, targeted]);
 });
 
 test('a rendered report targets its node, and wrapped lines get no duplicate flags', () => {
@@ -100,21 +106,48 @@ test('every command that accepts --cluster-name gets it', () => {
   }
 });
 
-test('a command for another node gets the cluster name, but no local directory', () => {
-  const given = [
-    ['cluster-name', 'events'],
-    ['state-dir', 's1'],
-  ] as const;
-  for (const suffix of ['there says why', 'on n2, with the CN of this node']) {
-    expect(withFlags(`"e2d status --json" ${suffix}`, ...given)).toBe(
-      `"e2d status --cluster-name events --json" ${suffix}`,
-    );
-  }
+const local = [
+  ['cluster-name', 'events'],
+  ['state-dir', 's1'],
+] as const;
+
+test.each([
+  [runCommand(['recover'], { on: ['n2'] }).text, 'recover'],
+  [resetNodes({ on: ['n2', 'n3'] }).text, 'reset'],
+  [sayOn()`${runThere(['n2'], 'status')}`, 'status'],
+])('%j gets the cluster name, but no local directory', (text, name) => {
+  expect(withFlags(text, ...local)).toContain(`\`e2d ${name} --cluster-name events\``);
+  expect(withFlags(text, ['endpoint', '10.0.0.5'])).toBe(text);
+});
+
+test('the words after a command do not decide which node it is for', () => {
+  expect(withFlags('Run "e2d recover" on this node.', ...local)).toContain('--state-dir s1');
+});
+
+test.each([
+  'Run "e2d recover --source this-node" on n2.',
+  'Run "e2d status" there for details',
+  'Stop e2d on n2 and n3, run "e2d reset", and start e2d again.',
+])('%j from an older node gets no local directory', (text) => {
+  const received = JSON.parse(JSON.stringify({ text, why: text }), markCommandsOfOlderNode);
+  expect(withFlags(received.text, ...local)).not.toContain('--state-dir');
+  expect(received.why).toBe(text);
+});
+
+test('in a pod, only a command for that pod gets its directory', () => {
+  const env = { E2D_CONTAINER: 'true', POD_NAME: 'n1', POD_NAMESPACE: 'db' };
+  const given = [{ option: 'data-dir', origin: '', text: 'd1' }];
+  const caller = { commands, flags: { given, problems: [], warnings: [] } };
+  const advice = advise(runCommand(['recover']), runCommand(['recover'], { on: ['n2'] }));
+  expect(addNodeFlags(renderAdvice(advice, platformOf(env)).command, caller, env)).toBe(
+    'Run "kubectl -n db exec -it n1 -- e2d recover --data-dir d1". ' +
+      'Run "kubectl -n db exec -it n2 -- e2d recover".',
+  );
 });
 
 test('the advice for a member without e2d does not get the config file of this node', () => {
   const remedy = unmanagedMember({ ...degraded, peers: [] })?.remedy ?? '';
-  expect(withFlags(remedy, ['config', 'n1.yaml'])).toContain('"e2d adopt"');
+  expect(withFlags(remedy, ['config', 'n1.yaml'])).toContain('`e2d adopt`');
 });
 
 test('the default config file is not added, because every command reads it', () => {
@@ -122,7 +155,7 @@ test('the default config file is not added, because every command reads it', () 
 });
 
 test('a command gets only flags that it accepts, and none if it is for another node', () => {
-  const text = 'look at "e2d simulate"; "e2d recover" there goes on';
+  const text = 'look at "e2d simulate"; `e2d recover` there goes on';
   expect(withFlags(text, ['data-dir', 'd2'])).toBe(text);
   expect(withFlags('e2d restore ID')).toBe('e2d restore ID');
 });

@@ -775,7 +775,7 @@ test('S12: a new node that inherits a member’s address does not replace it imm
 test('S2: a node that waits for too few data holders says how to recover', () => {
   const holder = peer('b', { data: 'readable', clusterId: 'c1' });
   const beside = (...peers: LifecycleFacts['peers']) => decide(lifecycleFacts({ peers }));
-  const recoverOnB = { command: 'Run "e2d recover" on b.', remedies: [{ on: ['b'] }] };
+  const recoverOnB = { command: 'Run `e2d recover` on b.', remedies: [{ on: ['b'] }] };
   expect(beside(holder, peer('c', { data: 'lost' }))).toMatchObject(recoverOnB);
   const removed = peer('c', { data: 'readable', clusterId: 'c1', wasRemoved: true });
   expect(beside(holder, removed)).toMatchObject(recoverOnB);
@@ -946,7 +946,7 @@ test('S28: a removed member that missed a CA rotation is told to get new certifi
 });
 
 test.each([
-  ['https', 'Run "e2d etcd auth enable --e2d-user CN" on b'],
+  ['https', 'Run `e2d etcd auth enable --e2d-user CN` on b'],
   ['https', 'Restart this e2d with --etcd-user and --etcd-password-file'],
   ['http', 'Restart this e2d with --etcd-user and --etcd-password-file'],
   ['http', 'run "etcdctl auth disable" on b'],

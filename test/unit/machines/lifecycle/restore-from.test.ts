@@ -132,7 +132,7 @@ test('a coordinator that waits for a node says where to find out why', () => {
     restore: { choice: null, hasFetched: true, order: null, isFromSource: true },
     isCalledOff: false,
   });
-  expect(step).toMatchObject({ reason: expect.stringContaining('run "e2d status" there') });
+  expect(step).toMatchObject({ reason: expect.stringContaining('run `e2d status` there') });
 });
 
 test('a copy warns about losing all disks only once it has data', () => {

@@ -284,7 +284,7 @@ describe('the operator', () => {
     const { code, message, remedy } = refusal(() => chosenSource(ranked, null, unexpectedLookup));
     expect(code).toBe('E2D_RESTORE_REFUSED');
     expect(message).toBe('The most complete data is on b, not on this node.');
-    expect(remedy).toContain('Run "e2d recover" on b');
+    expect(remedy).toContain('Run `e2d recover` on b');
   });
 
   test('gets the best source by default if it is available here', () => {

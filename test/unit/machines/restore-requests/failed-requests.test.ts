@@ -93,7 +93,7 @@ describe('a rollback request', () => {
     'must be cancelled on the node that received it, according to a node that %s',
     (_, makeRun) => {
       expect(refuseRestoreRequest(makeRun().context, callOff)).toContain(
-        'Run "e2d restore --call-off" on c',
+        'Run `e2d restore --call-off` on c',
       );
     },
   );

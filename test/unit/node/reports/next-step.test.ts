@@ -58,7 +58,7 @@ describe('the next action in the status', () => {
     [
       'a node that needs an operator',
       { peers: [peer('b', serving), peer('c', { ...serving, needsOperator: true })] },
-      /an operator is needed on c\. Run "e2d status" there for details/,
+      /an operator is needed on c\. Run `e2d status` there for details/,
     ],
     [
       'a member whose e2d is missing',
@@ -93,12 +93,12 @@ describe('the next action in the status', () => {
     [
       'failing snapshots on another node',
       { peers: [peer('b', serving), peer('c', { ...serving, snapshotsFail: true })] },
-      /^an operator should check the warning: snapshots on c are failing\. Run "e2d status" there for the cause$/,
+      /^an operator should check the warning: snapshots on c are failing\. Run `e2d status` there for the cause$/,
     ],
     [
       'expiring certificates on another node',
       { peers: [peer('b', serving), peer('c', { ...serving, certificatesEnd: true })] },
-      /^an operator should check the warning: certificates on c are expiring\. Run "e2d status" there/,
+      /^an operator should check the warning: certificates on c are expiring\. Run `e2d status` there/,
     ],
   ])('names %s', (_, options, expected) => {
     expect(statusReport(voter(options).snapshot, inputs).next).toMatch(expected);
