@@ -112,6 +112,8 @@ export interface Peer {
   readonly snapshotsFail?: true;
   /** Its certificates are about to expire or are unusable, and an operator must act. */
   readonly certificatesEnd?: true;
+  /** Its certificates make new TLS connections fail. */
+  readonly certificatesFail?: true;
   /** Its etcd runs, but rejects the credentials of its e2d. */
   readonly isLockedOut?: true;
   /** Its etcd runs, or would start, with `--max-learners=0`. A new learner would crash it. */

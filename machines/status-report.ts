@@ -60,6 +60,12 @@ export interface StatusReport {
   readonly snapshots: SnapshotReport | null;
   /** This node's certificate files. Empty without TLS. */
   readonly certificates: readonly CertificateReport[];
+  /** Present while the certificates of this node or of a member make new connections fail. */
+  readonly unusableCertificates?: {
+    readonly nodes: readonly string[];
+    /** True if new clients cannot connect to this node. */
+    readonly blocksClients: boolean;
+  };
   /** Absent in earlier versions, in observe mode and for `e2d backup`. */
   readonly security?: SecurityReport;
   /** Absent without `--aws-lifecycle-hooks`. */

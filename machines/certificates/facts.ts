@@ -23,6 +23,8 @@ export interface CertificateReading {
   readonly refusesOthers?: true;
   /** A certificate is about to expire or is unusable, and only an operator can fix that. */
   readonly needsCare?: true;
+  /** New TLS connections to or from this node fail already. */
+  readonly isUnusable?: true;
 }
 
 export interface CertificateFacts {

@@ -143,7 +143,8 @@ const active = chart.createStateConfig({
     },
     full: {
       description: 'Live data fills the quota. An operator must delete keys or raise the quota.',
-      tags: ['danger', 'waitsForOperator'],
+      // The state outlasts the alarm, so `liveDataFillsQuota` tells if an operator is needed.
+      tags: ['danger'],
       after: { spaceRetry: { target: 'idle' } },
     },
     awaitingWritable: {

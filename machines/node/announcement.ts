@@ -61,6 +61,7 @@ export function announcementOf(snapshot: Announced): Announcement {
     memberMarks: memberMarks.length === 0 ? undefined : memberMarks,
     snapshotsFail: flag(snapshotsFail(context)),
     certificatesEnd: flag(context.certificates.reading?.needsCare),
+    certificatesFail: flag(context.certificates.reading?.isUnusable),
     etcdCrashLoops: flag(isInCrashLoop(context)),
     isLockedOut: flag(isAccessDenied(context)),
     hasNoStore: flag(settings.snapshots === null),

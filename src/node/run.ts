@@ -24,7 +24,6 @@ import { checkTls } from '../cluster/certificates/check-tls.ts';
 import { type DatabaseUsageWatch, watchDatabaseUsage } from '../cluster/defrag/database-usage.ts';
 import { markerLocationOf } from '../cluster/disk/machine-marker.ts';
 import { type MissingDisk, waitForDisk } from '../cluster/disk/missing-disk.ts';
-import { corruptWarning } from '../cluster/local-member/corrupt-warning.ts';
 import { repairWarnings } from '../cluster/local-member/flag-problems.ts';
 import { publishedChecksum } from '../cluster/local-member/release-source.ts';
 import { compareMembers } from '../cluster/membership/compare-members.ts';
@@ -64,7 +63,7 @@ import { createRealHost, type RealHost, type RealHostDeps } from './real-host.ts
 import { Inspection } from './reports/inspect.ts';
 import { logSteps } from './reports/log-lines.ts';
 import { securityReport } from './reports/security.ts';
-import { statusReport } from './reports/status.ts';
+import { clientProblems, statusReport } from './reports/status.ts';
 import {
   eventLogWarnings,
   openEventLog,
@@ -288,6 +287,7 @@ function statusOf(
     security: securityReport(config, driver.snapshot.context),
     certificates: watch?.report() ?? [],
     certificateProblem: watch?.problem() ?? null,
+    unusableCertificate: watch?.unusable(certificates?.inEtcd),
     previousFailure: control.previousFailure(),
     ownCrashes: ownCrashes(process.env, process.uptime()),
     distrusted: distrust?.peers() ?? [],
@@ -370,8 +370,8 @@ function clusterMethods(
     async members({ isBrief = false }) {
       const found = await compareMembers(endpoints, knownClientUrls(driver.snapshot), { isBrief });
       // S36: status hashes nothing, but reports what a check for corruption has found.
-      const corrupt = isBrief ? null : corruptWarning(driver.snapshot.context);
-      return corrupt === null ? found : { ...found, differences: [...found.differences, corrupt] };
+      const problems = isBrief ? [] : clientProblems(driver.snapshot.context);
+      return { ...found, differences: [...found.differences, ...problems] };
     },
   };
 }

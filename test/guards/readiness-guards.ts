@@ -16,6 +16,32 @@ export const readinessGuards: readonly Guard[] = [
     },
   },
   {
+    id: 'S22-moved-is-unready',
+    rule: 'S22',
+    guard: 'a pod with data from another address is not ready without quorum',
+    prevents: 'Helm reports a successful installation that can never serve.',
+    file: 'src/node/readiness/next-record.ts',
+    find: '&& !isStranded ?',
+    without: '&& (!isStranded || true) ?',
+    caughtBy: {
+      file: 'test/unit/node/readiness/next-record.test.ts',
+      test: 'S22: data from another address is not ready before it has had quorum',
+    },
+  },
+  {
+    id: 'S14-stop-needs-certificates',
+    rule: 'S14',
+    guard: 'no member is safe to stop while certificates are unusable',
+    prevents: 'An operator stops a member that cannot connect again.',
+    file: 'src/node/reports/status.ts',
+    find: 'safeToStopOne(snapshot, verdicts, unusable)',
+    without: 'safeToStopOne(snapshot, verdicts, null)',
+    caughtBy: {
+      file: 'test/unit/node/reports/verdicts.test.ts',
+      test: 'S14: unusable certificates are unhealthy, and no member is safe to stop',
+    },
+  },
+  {
     id: 'S16-template-stays',
     rule: 'S16',
     guard: 'a pod template that has worked stays recorded while e2d is in trouble',

@@ -303,7 +303,7 @@ function chainProblems(
 
 const intermediateRemedy = 'Replace it in that file with the renewed intermediate CA.';
 
-function isCurrent({ notBefore, notAfter }: Certificate, now: Date): boolean {
+export function isCurrent({ notBefore, notAfter }: Certificate, now: Date): boolean {
   return now <= notAfter && now.getTime() + clockSkewMs >= notBefore.getTime();
 }
 

@@ -7,7 +7,7 @@ import {
 import { isSameAddress, runsWithQuorum } from '../../../machines/quorum.ts';
 import type { MemberReport, PeerReport, StatusReport } from '../../../machines/status-report.ts';
 import { describeUnknown, isUnknown } from '../../../machines/verdict.ts';
-import { type HealthInputs, healthOf } from '../../node/reports/health.ts';
+import { type HealthInputs, healthOf, whyClientsFail } from '../../node/reports/health.ts';
 import { countOf, formatAge } from '../output/amounts.ts';
 
 type ClusterView = Pick<
@@ -136,9 +136,8 @@ function clusterHealth(report: ClusterView & HealthInputs): ClusterHealth {
   }
   const healthy = voters.filter(({ health }) => health === 'healthy').length;
   const count = `${healthy} of ${expected} voters healthy`;
-  // For clients, these alarms are as serious as a loss of quorum.
-  if (etcd.alarms?.includes('corrupt')) return { verdict: 'corrupt, rejecting writes', count };
-  if (etcd.alarms?.includes('nospace')) return { verdict: 'full, rejecting writes', count };
+  const failure = whyClientsFail(report);
+  if (failure !== null) return { verdict: failure, count };
   if (voters.length === expected) {
     return { verdict: healthOf(report) === 'well' ? 'healthy' : 'degraded', count };
   }

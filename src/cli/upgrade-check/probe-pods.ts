@@ -120,6 +120,11 @@ function stateIn(metrics: string): Pick<PodFacts, 'state' | 'detail'> | null {
   if (hasLeader !== null) return hasLeader === 1 ? serving : down('has no leader');
   // An e2d that is locked out knows nothing about its etcd.
   if (!is('e2d_up') || is('e2d_etcd_access_denied')) return null;
+  // With expired certificates, etcd rejects this Job and /readyz fails, but the member still votes.
+  const isVoting =
+    sampleIn(metrics, 'e2d_quorum', 'state="held"') === 1 &&
+    sampleIn(metrics, 'e2d_members', 'role="learner"') === 0;
+  if (isVoting) return serving;
   return down('does not serve (run "e2d status" in that pod)');
 }
 

@@ -159,19 +159,9 @@ async function findProblems(tls: TlsFiles, urls: EtcdUrls, now: Date): Promise<T
     pemFile(tls.caCertFile),
     pemFile(tls.peerCaCertFile),
   ]);
-  const checks: readonly KeyPairCheck[] = [
-    {
-      pair: tls.server,
-      authorities: caCertificates,
-      purposes: ['server'],
-      hosts: [hostOf(urls.clientAdvertise)],
-    },
-    {
-      pair: tls.peer,
-      authorities: peerCas,
-      purposes: ['server', 'client'],
-      hosts: [hostOf(urls.peerAdvertise)],
-    },
+  const checks = [
+    { ...useOf('server', urls), pair: tls.server, authorities: caCertificates },
+    { ...useOf('peer', urls), pair: tls.peer, authorities: peerCas },
   ];
   const found = await Promise.all(checks.map((check) => checkKeyPair(check, now)));
   const ofEtcd = [
@@ -212,6 +202,25 @@ interface KeyPairCheck {
 }
 
 const asClient = { purposes: ['client'], hosts: [] } as const;
+
+export type KeyPairRole = 'server' | 'peer' | 'client';
+
+function useOf(role: KeyPairRole, urls: EtcdUrls): Pick<KeyPairCheck, 'purposes' | 'hosts'> {
+  if (role === 'client') return asClient;
+  return role === 'server'
+    ? { purposes: ['server'], hosts: [hostOf(urls.clientAdvertise)] }
+    : { purposes: ['server', 'client'], hosts: [hostOf(urls.peerAdvertise)] };
+}
+
+/** Returns what would make a handshake with one key pair fail. Rejects with `E2D_TLS_FILE`. */
+export async function keyPairProblems(
+  role: KeyPairRole,
+  { tls, urls, authorities }: { tls: TlsFiles; urls: EtcdUrls; authorities: PemFile },
+  now: Date,
+): Promise<readonly CertificateProblem[]> {
+  const found = await checkKeyPair({ ...useOf(role, urls), pair: tls[role], authorities }, now);
+  return found.filter((problem) => !isAdvice(problem));
+}
 
 async function checkKeyPair(
   { pair, ...rest }: KeyPairCheck,

@@ -29,7 +29,7 @@ import type { CertificateWatch } from './watch.ts';
 export interface CertificateManagerDeps {
   readonly tls: TlsFiles;
   readonly caKeyFile: string | null;
-  readonly watch: Pick<CertificateWatch, 'checks$' | 'warnings'>;
+  readonly watch: Pick<CertificateWatch, 'checks$' | 'warnings' | 'unusable'>;
   readonly follower: Pick<RotationFollower, 'demand$' | 'run' | 'follow'>;
   readonly clock: Clock;
   /** Null if e2d presents no client certificate, so that no CN identifies it as an etcd user. */
@@ -139,7 +139,14 @@ export class FileCertificateManager implements CertificateManager {
       this.#problem = null;
       const inEtcd = this.#etcdCas === null ? unknownTrust(rotation) : digestOf(this.#etcdCas);
       const needsCare = this.#deps.watch.warnings().length > 0 ? { needsCare: true as const } : {};
-      const reading = { due, rotation, inFiles: digestOf(inFiles), inEtcd, ...needsCare };
+      const reading = {
+        due,
+        rotation,
+        inFiles: digestOf(inFiles),
+        inEtcd,
+        ...needsCare,
+        ...(this.#deps.watch.unusable(this.#etcdCas) && { isUnusable: true as const }),
+      };
       const hasCaChanged = inEtcd !== null && inEtcd !== reading.inFiles;
       return hasCaChanged && (await this.#wouldLackQuorum())
         ? { ...reading, refusesOthers: true }

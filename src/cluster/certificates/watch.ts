@@ -14,13 +14,15 @@ import { checkClientTls, isPermanentProblem, tlsProblems } from './check-tls.ts'
 import { expiringIntermediate, expiryAdvice } from './expiry-advice.ts';
 import { caKeyWarning, renewalTimes } from './renewal.ts';
 import { endpointTls } from './tls.ts';
+import type { TrustedCas } from './trusted-cas.ts';
+import { CertificateUsability, type UnusableCertificate } from './usability.ts';
 
 /**
  * The number of checks during the shortest certificate lifetime. `checkIntervalMs` limits the
  * interval.
  */
 const checksPerLifetime = 60;
-const checkIntervalMs = { least: 500, most: 10_000 };
+const checkIntervalMs = { least: 500, most: 10_000, whileUnusable: 2_000 };
 
 export interface CertificateWatchDeps {
   /**
@@ -56,6 +58,7 @@ export class CertificateWatch {
   readonly #files: readonly WatchedFile[];
   readonly #tls: TlsFiles;
   readonly #deps: CertificateWatchDeps;
+  readonly #usability: CertificateUsability;
   #clientTls: EndpointTls = {};
   #fileStates: readonly FileState[] = [];
   /** When this node starts renewing each file automatically. Null while none is close to expiry. */
@@ -72,6 +75,7 @@ export class CertificateWatch {
   private constructor(tls: TlsFiles, deps: CertificateWatchDeps) {
     this.#tls = tls;
     this.#deps = deps;
+    this.#usability = new CertificateUsability(tls, deps.urls);
     this.#usableAtMs = deps.clock.wallTime().getTime();
     const roles = [
       ['ca', tls.caCertFile, null],
@@ -95,7 +99,9 @@ export class CertificateWatch {
     await watch.refresh();
     const poll = async () => {
       await watch.refresh();
-      return checkDelayMs(watch.#fileStates);
+      const delayMs = checkDelayMs(watch.#fileStates);
+      // The check may have met files in the middle of their replacement.
+      return watch.unusable() ? Math.min(delayMs, checkIntervalMs.whileUnusable) : delayMs;
     };
     const { clock } = deps;
     watch.#poller = startPolling(poll, { clock, firstAfterMs: checkDelayMs(watch.#fileStates) });
@@ -116,9 +122,18 @@ export class CertificateWatch {
 
   /** Returns why the dates in `report` do not show that the certificates are valid, or null. */
   problem(): Unknown | null {
-    const error = this.#fileStates.find(({ problem }) => problem)?.problem ?? this.#loadProblem;
+    const error =
+      this.#fileStates.find(({ problem }) => problem)?.problem ??
+      this.#loadProblem ??
+      this.unusable()?.sentence ??
+      null;
     const sinceMs = this.#deps.clock.wallTime().getTime() - this.#usableAtMs;
     return error === null ? null : unknown({ cause: 'tls', error }, sinceMs);
+  }
+
+  /** Returns why new connections fail, or null. `inEtcd` has the CAs of the running etcd. */
+  unusable(inEtcd: TrustedCas | null = null): UnusableCertificate | null {
+    return this.#usability.problem(inEtcd, this.#deps.clock.wallTime());
   }
 
   warnings(): readonly string[] {
@@ -143,6 +158,7 @@ export class CertificateWatch {
     );
     const isChanged = before !== '' && before !== fingerprintsOf(this.#fileStates);
     if (isChanged || this.#loadProblem !== null) await this.#reloadAndLog();
+    await this.#usability.update(this.#fileStates, this.#deps.clock.wallTime());
     if (this.problem() === null) this.#usableAtMs = this.#deps.clock.wallTime().getTime();
     if (isChanged) this.#renewals = null;
     if (isChanged || before === '') await this.#logCaKeyWarning();

@@ -47,6 +47,7 @@ const flagFields = [
   'yields',
   'isLockedOut',
   'forbidsLearners',
+  'certificatesFail',
 ] as const;
 const stages = ['acknowledged', 'committed', 'launched'] as const;
 

@@ -27,9 +27,12 @@ export function nextRecord(before: ReadinessRecord, facts: ReadinessFacts): Read
   const voters = otherVoters(facts);
   const waitsForQuorum =
     voters !== null && watchedMs >= settleMs && report.quorum.witnesses.length === 0;
+  // The others look for this member at its old address, so waiting brings no quorum.
+  const isStranded =
+    facts.context.identity.movedFrom !== undefined && report.quorum.state !== 'held';
   return {
     worked: works ? revision : before.worked,
-    launched: serves || waitsForQuorum ? revision : before.launched,
+    launched: (serves || waitsForQuorum) && !isStranded ? revision : before.launched,
     spare: report.isIdleSpare ? revision : undefined,
     veto: currentVeto(facts) ?? (serves ? remainingVeto(before, facts) : before.veto),
     voters: voters ?? before.voters,

@@ -11,7 +11,7 @@ export const exitCodeOf = { well: 0, degraded: 1, down: 3 } as const;
  * - `well`: healthy.
  * - `degraded`: the cluster serves, but a member is missing or unhealthy, or this node is waiting
  *   for something.
- * - `down`: this node serves no clients, or the cluster has no quorum or rejects writes.
+ * - `down`: this node serves no new clients, or the cluster has no quorum or rejects writes.
  * Failing backups do not count (S19), because they must not stop a rolling update.
  */
 export type Health = keyof typeof exitCodeOf;
@@ -19,15 +19,20 @@ export type Health = keyof typeof exitCodeOf;
 /** Warnings are left out on purpose: a new one must never change an exit code or a health route. */
 export type HealthInputs = Pick<
   StatusReport,
-  'cluster' | 'etcd' | 'members' | 'quorum' | 'waitingFor' | 'backupOnly' | 'verdicts' | 'split'
+  | 'cluster'
+  | 'etcd'
+  | 'members'
+  | 'quorum'
+  | 'waitingFor'
+  | 'backupOnly'
+  | 'verdicts'
+  | 'split'
+  | 'unusableCertificates'
 >;
 
 export function healthOf(report: HealthInputs): Health {
   const { cluster, etcd, members, quorum, waitingFor } = report;
-  const refusesWrites = ['nospace', 'corrupt', 'shut-out'].some((alarm) =>
-    etcd.alarms?.includes(alarm),
-  );
-  if (etcd.state !== 'healthy' || quorum.state !== 'held' || refusesWrites) return 'down';
+  if (etcd.state !== 'healthy' || quorum.state !== 'held' || whyClientsFail(report)) return 'down';
   if (report.split?.staysReady === false || etcd.awaitsAuth) return 'down';
   if (report.backupOnly !== undefined) {
     // The backup is all that `e2d backup` does.
@@ -38,7 +43,15 @@ export function healthOf(report: HealthInputs): Health {
   const { requiredSize, wantedSize = requiredSize } = cluster;
   const needed = Math.min(requiredSize, wantedSize);
   const isComplete = voters.length === members.length && voters.length >= needed;
-  return isComplete && waitingFor === null ? 'well' : 'degraded';
+  return isComplete && waitingFor === null && !report.unusableCertificates ? 'well' : 'degraded';
+}
+
+/** Returns the verdict on an etcd that has quorum but fails its clients, or null. */
+export function whyClientsFail({ etcd, unusableCertificates }: HealthInputs): string | null {
+  if (etcd.alarms?.includes('corrupt')) return 'corrupt, rejecting writes';
+  if (etcd.alarms?.includes('nospace')) return 'full, rejecting writes';
+  if (etcd.alarms?.includes('shut-out')) return 'restoring, rejecting writes';
+  return unusableCertificates?.blocksClients ? 'unhealthy, rejecting new clients' : null;
 }
 
 /** The verdict for a reader. Unlike `healthOf`, it is not `well` while there is a warning. */

@@ -56,6 +56,7 @@ import {
   snapshotWarnings,
 } from '../../cluster/backup/reports/snapshot-status.ts';
 import { restoreFromWarning, storeWarning } from '../../cluster/backup/reports/store-warning.ts';
+import type { UnusableCertificate } from '../../cluster/certificates/usability.ts';
 import { controlWarning } from '../../cluster/control-files/control-log-events.ts';
 import { almostFullWarning, highUsageWarning } from '../../cluster/defrag/database-log-events.ts';
 import {
@@ -91,6 +92,11 @@ import { pauseReport } from './pause.ts';
 import { rivalWarning } from './rival-warning.ts';
 import { splitReport } from './split.ts';
 import { failedStartWait, type PreviousFailure, waitWithoutEvidence } from './unknown-waits.ts';
+import {
+  certificateWait,
+  describeUnusable,
+  unusableCertificatesOf,
+} from './unusable-certificates.ts';
 import { ownQuorumVerdict, type VerdictInputs, verdictsOf } from './verdicts.ts';
 import { isWaitingForQuorum, waitingFor } from './waiting-for.ts';
 import { plausiblePeersWithQuorum } from './witnesses.ts';
@@ -104,6 +110,7 @@ export interface StatusInputs extends BackupInputs, VerdictInputs {
   readonly gossipLabel?: string | null;
   readonly login?: Pick<EtcdLogin, 'user' | 'isInitial'> | undefined;
   readonly security?: SecurityReport;
+  readonly unusableCertificate?: UnusableCertificate | null | undefined;
   /** The state of gossip's search for peers. Null if the node has no gossip. */
   readonly search: GossipSearch | null;
   /** The database's size and quota. Null while etcd does not report them. */
@@ -179,6 +186,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
   const withoutE2d = membersWithoutE2d({ members, peers, etcd });
   const waiting = waitReport(snapshot, inputs, verdicts);
   const warnings = allWarnings(snapshot, inputs, { snapshots, withoutE2d, members });
+  const unusable = unusableCertificatesOf(context, inputs.unusableCertificate);
   const report = {
     node: nodeReport(snapshot, inputs),
     verdicts,
@@ -210,9 +218,10 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
     peers,
     snapshots,
     certificates: inputs.certificates,
+    ...(unusable && { unusableCertificates: unusable }),
     ...(inputs.security && { security: inputs.security }),
     ...(inputs.group && { autoScaling: inputs.group.report }),
-    safeToStopOne: safeToStopOne(snapshot, verdicts),
+    safeToStopOne: safeToStopOne(snapshot, verdicts, unusable),
     ...reportedWarnings(warnings),
   };
   const { installing = null, timers = [] } = inputs;
@@ -246,6 +255,21 @@ function allWarnings(
     ...minorWarnings(context, inputs),
   ];
 }
+
+/** Returns what fails clients although all members agree, for `e2d status --cluster`. */
+export function clientProblems(context: NodeContext): readonly string[] {
+  const own = context.certificates.reading?.isUnusable && { blocksClients: false };
+  const unusable = unusableCertificatesOf(context, own);
+  return [
+    corruptWarning(context),
+    writesAreRefused(context) ? fullDatabaseWarning : null,
+    writesBlockedWarning(context),
+    unusable && describeUnusable(unusable),
+  ].filter((problem) => problem !== null);
+}
+
+const fullDatabaseWarning =
+  'the database is full, so etcd rejects all writes (etcd alarm: nospace)';
 
 function missingE2dWarning(member: MemberReport): string {
   return (
@@ -328,7 +352,12 @@ function peerWarnings({ peers }: NodeContext): readonly string[] {
           say`snapshots on ${name} are failing. ${runThere([name], 'status')} for the cause`,
       ),
     ...alive
-      .filter(({ certificatesEnd }) => certificatesEnd)
+      .filter(({ certificatesFail }) => certificatesFail)
+      .map(
+        ({ name }) => `${describeUnusable({ nodes: [name] })}. Run "e2d status" there for details`,
+      ),
+    ...alive
+      .filter(({ certificatesEnd, certificatesFail }) => certificatesEnd && !certificatesFail)
       .map(
         ({ name }) =>
           say`certificates on ${name} are expiring. ${runThere([name], 'status')} for details`,
@@ -378,6 +407,10 @@ function waitReport(
 ): StatusReport['waitingFor'] {
   const { memberMetrics = [], distrusted = [] } = inputs;
   const plain = inputs.group?.wait ?? failedStartWait(snapshot, inputs) ?? waitingFor(snapshot);
+  // Without working certificates, no remedy for a lost quorum helps.
+  if (inputs.unusableCertificate && (plain === null || isWaitingForQuorum(snapshot))) {
+    return certificateWait(inputs.unusableCertificate);
+  }
   const wait =
     plain !== null && isWaitingForQuorum(snapshot)
       ? (slowDiskWait(plain, snapshot.context, memberMetrics) ??
@@ -494,8 +527,11 @@ function logReport({ log }: { readonly log?: PeerLog | undefined }): LogReport |
 function safeToStopOne(
   { context }: NodeSnapshot,
   { quorum }: Verdicts,
+  unusable: StatusReport['unusableCertificates'] | null,
 ): StatusReport['safeToStopOne'] {
   const { observation } = context;
+  // A member that stops could not connect again.
+  if (unusable) return { safe: false, reason: describeUnusable(unusable) };
   if (isStatusDenied(context)) {
     return { safe: false, reason: 'e2d cannot check the members without credentials' };
   }
@@ -588,9 +624,7 @@ function databaseSizeWarnings(
   context: NodeContext,
   usage: QuotaUsageReport | null,
 ): readonly string[] {
-  if (writesAreRefused(context)) {
-    return ['the database is full, so etcd rejects all writes (etcd alarm: nospace)'];
-  }
+  if (writesAreRefused(context)) return [fullDatabaseWarning];
   const warnings = [
     almostFullWarning(usage, context) ?? highUsageWarning(usage),
     fragmentedWarning(context),

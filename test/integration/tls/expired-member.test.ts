@@ -2,13 +2,14 @@ import { randomBytes } from 'node:crypto';
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { callE2d } from '../../support/call-e2d.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { EtcdGateway } from '../../support/etcd-gateway.ts';
 import type { TestNode } from '../../support/test-node.ts';
-import { staysTrue } from '../../support/wait-until.ts';
+import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
-test('S11: a member whose certificate expired while it was down stays a member and recovers', async () => {
+test('S11: a member whose certificate expired is unhealthy, stays a member and recovers', async () => {
   const cluster = new TestCluster({ size: 3, tls: {} });
   onTestFinished(() => cluster.destroy());
   const { tls } = cluster;
@@ -22,7 +23,6 @@ test('S11: a member whose certificate expired while it was down stays a member a
   const { members } = await cluster.isHealthy();
   const node = cluster.node(2) as TestNode;
   await node.isSettled();
-  await node.killBoth();
   const certificate = join(cluster.directory, 'tls', `${node.host}-server.crt`);
   const key = join(cluster.directory, 'tls', `${node.host}-server.key`);
   copyFileSync(certificate, `${certificate}.good`);
@@ -34,6 +34,19 @@ test('S11: a member whose certificate expired while it was down stays a member a
   });
   writeFileSync(certificate, expired.certificate);
   writeFileSync(key, expired.key);
+  // Open connections keep working, so only the files show that new ones fail.
+  const checkExits = (code: number, { dataDir }: TestNode) =>
+    waitUntil(
+      async () => (await callE2d('status', '--check', '--data-dir', dataDir)).exit === code,
+      {
+        what: `the check exits with ${code}`,
+        withinMs: 60_000,
+        everyMs: 500,
+      },
+    );
+  await checkExits(3, node);
+  await checkExits(1, cluster.node(0) as TestNode);
+  await node.killBoth();
   const from = node.log.length;
   node.start(...flags);
   await node.hasLogged(/expired on .* This node waits/, 20_000, from);
@@ -52,4 +65,5 @@ test('S11: a member whose certificate expired while it was down stays a member a
   copyFileSync(`${key}.good`, key);
   const after = await cluster.isHealthy();
   expect(after.members).toEqual(members);
+  await checkExits(0, cluster.node(0) as TestNode);
 });

@@ -75,7 +75,7 @@ async function createNode() {
       caKeyFile: null,
       user: null,
       clock: systemClock,
-      watch: { checks$: of(undefined), warnings: () => [] },
+      watch: { checks$: of(undefined), warnings: () => [], unusable: () => null },
       follower: { demand$: of(null), run: async () => undefined as never, follow: async () => {} },
       cluster: () => ({ urls, others, size: 3 }),
     });

@@ -5,6 +5,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { formatUtcSeconds } from '../../../../src/adapters/x509/expiry.ts';
 import { readCertificates } from '../../../../src/adapters/x509/read-certificates.ts';
 import type { TlsFiles } from '../../../../src/base/config/node-config.ts';
+import { readTrustedCas } from '../../../../src/cluster/certificates/trusted-cas.ts';
 import { CertificateWatch } from '../../../../src/cluster/certificates/watch.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 import { CertificateAuthority } from '../../../support/certificates.ts';
@@ -207,4 +208,57 @@ test('a certificate for another host causes a warning until it is replaced', asy
   await renew();
   await refresh();
   expect(watch.warnings().join()).not.toContain('clients or peers will reject');
+});
+
+describe('new connections', () => {
+  type Change = (files: TlsFiles) => Promise<unknown>;
+  const inDays = (days: number) => new Date(Date.now() + days * dayMs);
+  const past = { from: inDays(-2), to: inDays(-1) };
+  const other = new CertificateAuthority('other');
+  const reissue =
+    (validity = {}, ca = longLivedCa, host = '127.0.0.1'): Change =>
+    async ({ peer }) => {
+      const { certificate, key } = ca.issue('member', [host], validity);
+      await Promise.all([writeFile(peer.certFile, certificate), writeFile(peer.keyFile, key)]);
+    };
+  const trust =
+    (...cas: CertificateAuthority[]): Change =>
+    ({ caCertFile }) =>
+      writeFile(caCertFile, cas.map(({ certificate }) => certificate).join(''));
+
+  test.each<[string, string, Change]>([
+    ['fail', 'an expired certificate', reissue(past)],
+    ['fail', 'a certificate that is not valid yet', reissue({ from: inDays(1), to: inDays(2) })],
+    ['fail', 'a certificate from another CA', reissue({}, other)],
+    ['fail', 'a certificate for another host', reissue({}, longLivedCa, '127.0.0.2')],
+    ['fail', 'a wrong key', ({ peer }) => writeFile(peer.keyFile, other.key)],
+    ['fail', 'a missing key', ({ peer }) => rm(peer.keyFile)],
+    ['work', 'an unused CA that expired', trust(new CertificateAuthority('x', past), longLivedCa)],
+    ['work', 'a CA file that etcd has not loaded', trust(other)],
+    ['work', 'a missing CA file', ({ caCertFile }) => rm(caCertFile)],
+  ])('%s with %s', async (outcome, _, change) => {
+    const { files, renew } = await createTlsFiles(longLivedCa);
+    const { watch, refresh } = await start(files);
+    await change(files);
+    await refresh();
+    expect(watch.unusable()?.blocksClients).toBe(outcome === 'fail' || undefined);
+    await Promise.all([renew(), trust(longLivedCa)(files)]);
+    await refresh();
+    expect(watch.unusable()).toBeNull();
+  });
+
+  test('fail from the expiry of the CA until etcd has loaded the next one', async () => {
+    const { files } = await createTlsFiles();
+    await reissue({ to: inDays(9) }, defaultCa)(files);
+    const inEtcd = await readTrustedCas(files);
+    const { watch, clock, refresh } = await start(files);
+    expect(watch.unusable(inEtcd)).toBeNull();
+    clock.now = inDays(2);
+    await refresh();
+    expect(watch.unusable()?.remedy).toContain('--ca');
+    await Promise.all([reissue({ to: inDays(9) })(files), trust(longLivedCa)(files)]);
+    await refresh();
+    expect(watch.unusable(inEtcd)?.blocksClients).toBe(true);
+    expect(watch.unusable(await readTrustedCas(files))).toBeNull();
+  });
 });

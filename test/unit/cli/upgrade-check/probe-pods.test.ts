@@ -52,6 +52,11 @@ describe('the upgrade check takes a pod as', () => {
     ['serving', 'only e2d answers', { e2d: { '/readyz': 'yes' } }],
     ['serving', 'e2d is dead', { etcd: withLeader }],
     ['serving', 'e2d is locked out', { etcd: withLeader, e2d: lockedOut }],
+    [
+      'serving',
+      'it votes, but rejects new clients',
+      { e2d: metrics('e2d_up 1', 'e2d_quorum{state="held"} 1', 'e2d_members{role="learner"} 0') },
+    ],
     ['down', 'etcd has no leader', { etcd: metrics('etcd_server_has_leader 0') }],
     [
       'down',

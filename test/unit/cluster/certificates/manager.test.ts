@@ -58,7 +58,7 @@ async function nodeWith(tls: TlsFiles, checks$ = of(undefined), ownUrls = urls) 
     caKeyFile: null,
     user: null,
     clock: systemClock,
-    watch: { checks$, warnings: () => [] },
+    watch: { checks$, warnings: () => [], unusable: () => null },
     follower: { demand$, run: async () => undefined as never, follow: async () => {} },
     cluster: () => {
       asked.members += 1;

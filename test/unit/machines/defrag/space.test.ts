@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { SpaceOutcome } from '../../../../machines/defrag/outcomes.ts';
 import type { Peer } from '../../../../machines/facts.ts';
+import { needsOperator } from '../../../../machines/node/announcement.ts';
 import { waitingFor } from '../../../../src/node/reports/waiting-for.ts';
 import { member, peer, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
@@ -38,10 +39,11 @@ test('a database full of live data waits for an operator', () => {
   const full: SpaceOutcome = { kind: 'full', inUseBytes: 15, quotaBytes: 16 };
   const run = fullRun().done('freeSpace', full);
   expect(run.state).toContain('space.full');
-  expect(run.snapshot.hasTag('waitsForOperator')).toBe(true);
+  expect(needsOperator(run.snapshot)).toBe(true);
   expect(waitingFor(run.snapshot)?.sentence).toContain('its database is full');
   // Without the alarm, status says neither that etcd rejects writes nor that it cannot start.
   expect(waitingFor(run.send(probed()).snapshot)).toBeNull();
+  expect(needsOperator(run.snapshot)).toBe(false);
 });
 
 test.each([

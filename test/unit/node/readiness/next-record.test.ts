@@ -69,3 +69,13 @@ test('an etcd that has not served may lack a leader only if no peer has reported
   expect(next({}, { ...starting, quorum }, later).launched).toBeUndefined();
   expect(next({}, starting, later)).toMatchObject({ launched: 'new', worked: 'old' });
 });
+
+test('S22: data from another address is not ready before it has had quorum', () => {
+  const moved = { ...context.identity, movedFrom: 'http://a.old:2380' };
+  const facts = { watchedMs: 15_000, context: { ...context, identity: moved } };
+  const quorum = { ...degraded.quorum, state: 'lost' } as const;
+  expect(next({}, { ...starting, quorum }, facts).launched).toBeUndefined();
+  expect(next({}, { quorum }, facts).launched).toBeUndefined();
+  expect(next({}, {}, facts).launched).toBe('new');
+  expect(next({ launched: 'new' }, { ...starting, quorum }, facts).launched).toBe('new');
+});

@@ -2,10 +2,16 @@ import { expect, test } from 'vitest';
 import type { OwnData } from '../../../../machines/disk-facts.ts';
 import { renderStatus } from '../../../../src/cli/status/render.ts';
 import { recoverableLineage } from '../../../../src/cluster/recovery/refusals.ts';
+import { passesMemberRoute } from '../../../../src/node/http-server.ts';
+import { healthOf } from '../../../../src/node/reports/health.ts';
 import { metricsText } from '../../../../src/node/reports/metrics-text.ts';
-import { type StatusInputs, statusReport } from '../../../../src/node/reports/status.ts';
+import {
+  clientProblems,
+  type StatusInputs,
+  statusReport,
+} from '../../../../src/node/reports/status.ts';
 import { verdictsOf } from '../../../../src/node/reports/verdicts.ts';
-import { member, status, statuses } from '../../../support/builders.ts';
+import { member, peer, status, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 
 function reportOf({ snapshot }: ChartRun, more: Partial<StatusInputs> = {}) {
@@ -104,6 +110,37 @@ test('S24: a member whose certificate is rejected is shown with that cause', () 
   );
   expect(text).toContain('Next: an operator must check the certificates');
   expect(textAfter('connect ECONNREFUSED')).toMatch(/^c +follower +unhealthy/m);
+});
+
+test('S14: unusable certificates are unhealthy, and no member is safe to stop', () => {
+  const members = ['a', 'b', 'c'].map((name) => member(name));
+  const run = settledVoter().send(observed(0, { members, statuses: statuses('a', 'b', 'c') }));
+  const outcome = (more?: Partial<StatusInputs>) => {
+    const report = reportOf(run, more);
+    // The pod stays ready, so that open connections and a rolling update continue.
+    expect(passesMemberRoute(report)).toBe(true);
+    return [healthOf(report), report.safeToStopOne.safe, report.needsOperator];
+  };
+  const own = (blocksClients: boolean) => ({
+    unusableCertificate: { sentence: 'It expired.', remedy: 'Renew it.', blocksClients },
+  });
+  const failOn = (name: string) => {
+    const peers = [peer(name, { clusterId: 'c1', certificatesFail: true })];
+    run.send({ type: 'gossip.changed', atMs: 0, peers });
+  };
+  expect(outcome(own(true))).toEqual(['down', false, true]);
+  expect(outcome(own(false))).toEqual(['degraded', false, true]);
+  failOn('spare');
+  expect(outcome()).toEqual(['well', true, false]);
+  failOn('b');
+  expect(outcome()).toEqual(['degraded', false, false]);
+  expect(clientProblems(run.snapshot.context)).toHaveLength(1);
+});
+
+test.each(['nospace', 'corrupt', 'shut-out'])('the alarm %s fails every check', (alarm) => {
+  const run = settledVoter().send(probed({ alarms: [alarm] }));
+  expect(healthOf(reportOf(run))).toBe('down');
+  expect(clientProblems(run.snapshot.context)).toHaveLength(1);
 });
 
 const end = { term: 1, index: 9, revision: 5 };
