@@ -1,4 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
+import { machine } from '../../machines/advice/wording.ts';
 import type { HostEnvironment } from '../base/config/host-environment.ts';
 import type { CommandLine } from '../base/config/load-config.ts';
 import { missingAddress } from '../base/config/missing-address.ts';
@@ -6,6 +7,7 @@ import type { NodeConfig } from '../base/config/node-config.ts';
 import { hasNodeData } from '../base/config/node-data.ts';
 import type { Paths } from '../base/config/paths.ts';
 import { E2dError } from '../base/errors/e2d-error.ts';
+import { say } from '../base/errors/say.ts';
 import { markerPathOf } from '../cluster/disk/machine-marker.ts';
 import { loadNodeConfig } from './load-node-config.ts';
 
@@ -84,7 +86,7 @@ async function configOrMissing(
   }
   if (config.absentHosts !== undefined && waitedMs < furtherAddressGraceMs) {
     const absent = config.absentHosts.join(', ');
-    const message = `This node's host name resolves to ${absent}, which this machine does not have yet.`;
+    const message = say`This node's host name resolves to ${absent}, which this ${machine} does not have yet.`;
     return { kind: 'missing', message };
   }
   const missing = await missingAddress(config);

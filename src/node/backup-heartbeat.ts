@@ -1,7 +1,9 @@
+import { option } from '../../machines/advice/wording.ts';
 import type { StatusReport } from '../../machines/status-report.ts';
 import { ping } from '../adapters/monitoring/ping.ts';
 import type { Clock } from '../base/clock/clock.ts';
 import { startPolling } from '../base/clock/polling.ts';
+import { say } from '../base/errors/say.ts';
 import type { Log } from '../base/log/create-log.ts';
 import { isBackupHealthy } from '../cluster/backup/reports/backup-verdict.ts';
 
@@ -50,12 +52,16 @@ export class BackupHeartbeat {
     const failure = await ping(this.#url, signal);
     signal.throwIfAborted();
     const warning =
-      failure && `cannot call --heartbeat-url: ${failure}. The backup is not affected`;
+      failure &&
+      say`cannot call ${option('heartbeat-url')}: ${failure}. The backup is not affected`;
     if (warning === this.#warning) return intervalMs;
     this.#warning = warning;
     if (warning === null)
-      log.info('Calling --heartbeat-url every 30s, because the backup is healthy.');
-    else log.warn(`Cannot call --heartbeat-url: ${failure}. The backup is not affected.`);
+      log.info(say`Calling ${option('heartbeat-url')} every 30s, because the backup is healthy.`);
+    else
+      log.warn(
+        say`Cannot call ${option('heartbeat-url')}: ${failure}. The backup is not affected.`,
+      );
     return intervalMs;
   }
 }

@@ -1,8 +1,10 @@
+import { machine, option } from '../../../machines/advice/wording.ts';
 import type { Clock } from '../../base/clock/clock.ts';
 import { startPolling } from '../../base/clock/polling.ts';
 import { hostPort, parseAddress } from '../../base/config/address.ts';
 import type { DiscoveryMethod } from '../../base/config/discovery.ts';
 import { textWithRemedy } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import type { Log } from '../../base/log/create-log.ts';
 import type { FindPeers } from './find-peers.ts';
 import { type DiscoveryAccess, finderOf } from './finder.ts';
@@ -77,7 +79,7 @@ class Source {
 
   constructor(method: DiscoveryMethod, deps: DiscoveryDeps) {
     this.#method = method;
-    this.pending = `--peer-discovery ${method.name} has not returned a result yet`;
+    this.pending = say`${option('peer-discovery')} ${method.name} has not returned a result yet`;
     this.#deps = deps;
   }
 
@@ -101,7 +103,7 @@ class Source {
       return isComplete() ? pollDelays.otherwiseMs : pollDelays.whileMissingMs;
     } catch (error) {
       signal.throwIfAborted();
-      const problem = `--peer-discovery ${name} failed: ${textWithRemedy(error)}`;
+      const problem = say`${option('peer-discovery')} ${name} failed: ${textWithRemedy(error)}`;
       if (problem !== this.problem) log.warn(problem);
       this.problem = problem;
       this.#lastLogged = null;
@@ -124,8 +126,8 @@ class Source {
     const addressWarning =
       listedAddress === undefined
         ? null
-        : `${this.#method.name} lists this machine as ${listedAddress}, but the node advertises ` +
-          `${advertisedHost}: set the correct address with --host`;
+        : say`${this.#method.name} lists this ${machine} as ${listedAddress}, but the node advertises ` +
+          say`${advertisedHost}: set the correct address with ${option('host')}`;
     if (addressWarning !== null && addressWarning !== this.addressWarning)
       log.warn(`${addressWarning}.`);
     this.addressWarning = addressWarning;

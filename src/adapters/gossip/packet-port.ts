@@ -1,3 +1,5 @@
+import { option } from '../../../machines/advice/wording.ts';
+import { say } from '../../base/errors/say.ts';
 import { bytesToIp, formatAddress, type SocketAddress } from './address.ts';
 import type { PacketSpace } from './broadcast-queue.ts';
 import type { FloodGuard } from './flood-guard.ts';
@@ -143,7 +145,7 @@ export function reportWireProblem(
       problems.report(
         'otherPool',
         from.addr,
-        `${where} has a different --gossip-label, or none, and is treated as part of another ` +
+        say`${where} has a different ${option('gossip-label')}, or none, and is treated as part of another ` +
           'cluster',
       );
       break;

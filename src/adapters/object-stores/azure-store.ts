@@ -1,9 +1,11 @@
 import { createHash, randomBytes, randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
 import type { BlockBlobClient, ContainerClient, RestError } from '@azure/storage-blob';
+import { option } from '../../../machines/advice/wording.ts';
 import type { StoreSettings } from '../../base/config/store-settings.ts';
 import type { CloudLocation } from '../../base/config/store-url.ts';
 import type { E2dError } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import {
   type CloudFailure,
   CloudObjects,
@@ -68,7 +70,7 @@ async function openContainer(
 function badConfigError(storeUrl: string, reason: string): E2dError {
   return new StoreAccountError(`Cannot open the backup store ${storeUrl}: ${reason}.`, {
     code: 'E2D_BAD_CONFIG',
-    remedy: 'Pass --azure-account, or set AZURE_STORAGE_ACCOUNT.',
+    remedy: say`Pass ${option('azure-account')}, or set AZURE_STORAGE_ACCOUNT.`,
   });
 }
 

@@ -1,7 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
+import { machine } from '../../../machines/advice/wording.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import { hasOneWinner } from './conditional-writes.ts';
 import type { Bounds, ListBounds, ObjectStore } from './object-store.ts';
 import { isAlreadyExistsError } from './store-error.ts';
@@ -53,7 +55,7 @@ export const storeChecks: readonly StoreCheck[] = [
     isRequired: true,
     consequence:
       'Two nodes that write the same object at once can overwrite each other. ' +
-      'e2d cannot record a clean shutdown, so new machines do not restore automatically after one.',
+      say`e2d cannot record a clean shutdown, so new ${machine}s do not restore automatically after one.`,
     run: checkConditionalWrite,
   },
   {

@@ -1,3 +1,4 @@
+import { option } from '../../../machines/advice/wording.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { sanitize, truncateText } from '../../base/errors/sanitize.ts';
 import { say } from '../../base/errors/say.ts';
@@ -45,7 +46,7 @@ const problems: Readonly<Record<StoreProblem, ProblemDescription>> = {
   missing: {
     code: 'E2D_STORE_MISSING',
     is: 'not found',
-    remedy: 'Correct --snapshot-backup-url, or create the bucket or directory.',
+    remedy: say`Correct ${option('snapshot-backup-url')}, or create the bucket or directory.`,
   },
   exists: {
     code: 'E2D_STORE_EXISTS',

@@ -1,7 +1,9 @@
+import { option } from '../../../machines/advice/wording.ts';
 import { capitalize } from '../../../machines/capitalize.ts';
 import { checkHazards } from '../../../machines/preflight/versions.ts';
 import { blockerToCopy } from '../../adapters/etcd/e2d-keys/client-lockout.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
+import { say } from '../../base/errors/say.ts';
 import { enforcePreflight } from '../../base/preflight/enforce.ts';
 import type { ChosenChecksum } from '../../cluster/rolling-restart/choose-checksum.ts';
 import type { NoVersionPath } from '../../cluster/rolling-restart/plan-version.ts';
@@ -35,7 +37,7 @@ export async function moveKeys(
   if (report.snapshots === null) {
     throw versionRefused(
       `${why}, and copying the keys requires a backup store that all nodes share ` +
-        '(--snapshot-backup-url)',
+        say`(${option('snapshot-backup-url')})`,
     );
   }
   if (restarts !== undefined) throw versionRefused('the previous request is still in progress');

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { BlockList, isIPv6 } from 'node:net';
 import { resolve } from 'node:path';
+import { option } from '../../../machines/advice/wording.ts';
 import { findingText } from '../../../machines/preflight/finding.ts';
 import { configuredFlags } from '../../adapters/etcd/flags/configured-flags.ts';
 import { isLoopback } from '../../base/config/address.ts';
@@ -26,7 +27,7 @@ function flagRisks(config: NodeConfig): readonly string[] {
 function backupRisk({ snapshots, observes, dataDir }: NodeConfig): string | null {
   if (observes) return null;
   if (snapshots === null) {
-    return 'No backups are taken, so losing the disks loses all data. Set --snapshot-backup-url.';
+    return say`No backups are taken, so losing the disks loses all data. Set ${option('snapshot-backup-url')}.`;
   }
   const location = locationOf(snapshots.url);
   if (location?.kind === 'file') {
@@ -42,7 +43,7 @@ function backupRisk({ snapshots, observes, dataDir }: NodeConfig): string | null
   return location === null || snapshots.encryptionKeyFile !== null
     ? null
     : 'Backups are not encrypted, so anyone who can read the backup store can read all data. Set ' +
-        '--snapshot-encryption-key-file.';
+        say`${option('snapshot-encryption-key-file')}.`;
 }
 
 /** Null for an invalid URL, which is already reported. */

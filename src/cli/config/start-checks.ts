@@ -1,4 +1,5 @@
 import { asyncScheduler } from 'rxjs';
+import { option } from '../../../machines/advice/wording.ts';
 import { identityAtStart, withIdsOfData } from '../../../machines/lifecycle/identity-at-start.ts';
 import { requestedVersions } from '../../../machines/rolling-restart/next-settings.ts';
 import { findEtcd } from '../../adapters/etcd/binaries/find.ts';
@@ -14,6 +15,7 @@ import type { MutableFindings } from '../../base/config/raw-values.ts';
 import { flagValueRedactor } from '../../base/config/redact.ts';
 import { isCausedBy } from '../../base/errors/disk-errors.ts';
 import { E2dError, textWithRemedy } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import { readKeys } from '../../cluster/backup/open-snapshots.ts';
 import { tlsProblems, tlsWarnings } from '../../cluster/certificates/check-tls.ts';
 import { caKeyWarning, renewalTimes } from '../../cluster/certificates/renewal.ts';
@@ -73,7 +75,8 @@ async function checkCertificates(
   const problems = await tlsProblems(tls, urls, systemClock.wallTime());
   for (const { code, path, sentence, remedy } of problems) {
     const isRenewed = code === 'expired' && renewable?.has(path) === true;
-    if (isRenewed) findings.warnings.push(`${sentence} e2d renews it at start with --ca-key.`);
+    if (isRenewed)
+      findings.warnings.push(say`${sentence} e2d renews it at start with ${option('ca-key')}.`);
     else findings.problems.push(`${sentence} ${remedy}`);
   }
 }
@@ -155,5 +158,5 @@ async function checkEtcd(config: NodeConfig, context: CheckContext): Promise<voi
 }
 
 const notInstalledWarning =
-  'The flags in --etcd-extra-args were not checked, because etcd is not installed yet. Run ' +
+  say`The flags in ${option('etcd-extra-args')} were not checked, because etcd is not installed yet. Run ` +
   '"e2d etcd install" first.';

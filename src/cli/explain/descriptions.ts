@@ -1,3 +1,4 @@
+import { option } from '../../../machines/advice/wording.ts';
 import type { LifecyclePath } from '../../../machines/lifecycle/decision.ts';
 import type { NodeEvent } from '../../../machines/node/events.ts';
 import { say } from '../../base/errors/say.ts';
@@ -19,7 +20,7 @@ export const pathDescriptions: Readonly<Record<LifecyclePath, string>> = {
 };
 
 export const eventDescriptions: Readonly<Record<NodeEvent['type'], string>> = {
-  'gossip.changed': 'The peers in gossip changed, or --peer-discovery failed or recovered.',
+  'gossip.changed': say`The peers in gossip changed, or ${option('peer-discovery')} failed or recovered.`,
   'cluster.surveyed': "The peers' endpoints were queried for a linearizable member list.",
   'host.surveyed': "A check of this node's disks found a change.",
   'store.read': 'An attempt to list the backup store succeeded or failed.',

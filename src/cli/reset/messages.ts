@@ -1,4 +1,6 @@
+import { machine, option } from '../../../machines/advice/wording.ts';
 import { expiryLines } from '../../adapters/etcd/data-dir/expire-moved-aside.ts';
+import { say } from '../../base/errors/say.ts';
 import type { NodeDirs, NodeFiles } from '../../cluster/recovery/node-files.ts';
 import type { AllowedReset } from '../../cluster/recovery/plan-reset.ts';
 
@@ -26,8 +28,8 @@ export function previewLines(plan: ResetPlan): readonly string[] {
 const nextStart =
   'the node joins a running cluster if it finds one. Otherwise, if its backup store holds ' +
   'backups, it restores the latest one or waits for "e2d restore". Without backups, it restores ' +
-  'the source in --restore-from, if that is set. To create an empty cluster, reset every node, ' +
-  'remove --restore-from, and change --snapshot-backup-url to an empty location or remove it.';
+  say`the source in ${option('restore-from')}, if that is set. To create an empty cluster, reset every node, ` +
+  say`remove ${option('restore-from')}, and change ${option('snapshot-backup-url')} to an empty location or remove it.`;
 
 export function warningsOf({ found, membership, cluster }: ResetPlan): readonly string[] {
   const names = [...new Set(membership.members.map(({ name }) => name))];
@@ -38,7 +40,7 @@ export function warningsOf({ found, membership, cluster }: ResetPlan): readonly 
   const isOnlyMember = names.length === 1 && names[0] === membership.name;
   const mayExist = isOnlyMember
     ? 'This node knows no other member. The cluster may still exist if it has grown since.'
-    : `${reason}. The cluster may still exist: its machines may be powered off or unreachable ` +
+    : say`${reason}. The cluster may still exist: its ${machine}s may be powered off or unreachable ` +
       'from here.';
   const disk =
     `${found.missingDisk}. Data on that disk is not reset, and e2d uses it again if the disk ` +

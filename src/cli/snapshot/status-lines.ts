@@ -1,3 +1,4 @@
+import { option } from '../../../machines/advice/wording.ts';
 import { revisions } from '../../../machines/backup/planner/refusals.ts';
 import type {
   BackupHealthReport,
@@ -9,6 +10,7 @@ import type {
   StatusReport,
 } from '../../../machines/status-report.ts';
 import { describeUnknown, isUnknown } from '../../../machines/verdict.ts';
+import { say } from '../../base/errors/say.ts';
 import {
   backupVerdict,
   type RestoreTests,
@@ -43,7 +45,8 @@ export function snapshotDetailLines(report: BackupStatus): string[] {
 
 /** Returns the backup verdict, or null for a report from an older e2d. */
 export function describeBackup({ snapshots }: Pick<BackupStatus, 'snapshots'>): string | null {
-  if (snapshots === null) return 'none. No backup store is configured (--snapshot-backup-url).';
+  if (snapshots === null)
+    return say`none. No backup store is configured (${option('snapshot-backup-url')}).`;
   return snapshots.health === undefined ? null : describeHealth(snapshots.health, snapshots);
 }
 

@@ -57,7 +57,7 @@ export async function refuseDroppedEncryption(
         code: error instanceof E2dError ? error.code : 'E2D_STORE_FAILED',
         remedy:
           'Until then, nothing unencrypted is stored (rule S34). Make that snapshot readable, ' +
-          'or set --snapshot-encryption=false.',
+          say`or set ${option('snapshot-encryption')}=false.`,
         cause: error,
       });
     });

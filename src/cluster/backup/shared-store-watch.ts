@@ -1,3 +1,4 @@
+import { option } from '../../../machines/advice/wording.ts';
 import {
   type AliveRecord,
   aliveRecordKey,
@@ -13,6 +14,7 @@ import type { Bounds, ObjectStore } from '../../adapters/object-stores/object-st
 import { jsonBody } from '../../adapters/object-stores/source.ts';
 import { isAlreadyExistsError } from '../../adapters/object-stores/store-error.ts';
 import type { Clock } from '../../base/clock/clock.ts';
+import { say } from '../../base/errors/say.ts';
 import type { Listing } from './listing/read-catalogue.ts';
 
 /** Two running clusters exchange alive records about every two minutes, or more often. */
@@ -98,7 +100,7 @@ function warningOf(newest: E2dEntry, own: string, entries: Listing['entries']): 
       : 'another cluster';
   return (
     `${relation} uses the same backup store (S33): lineage ${lineage} of ` +
-    `${describeOwner(newest)}; give the copy its own --snapshot-backup-url, or stop the cluster ` +
+    say`${describeOwner(newest)}; give the copy its own ${option('snapshot-backup-url')}, or stop the cluster ` +
     'that is not in use'
   );
 }

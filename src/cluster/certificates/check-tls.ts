@@ -1,3 +1,4 @@
+import { option } from '../../../machines/advice/wording.ts';
 import { inspectDataDir } from '../../adapters/etcd/data-dir/inspect-data-dir.ts';
 import { isEtcdOn } from '../../adapters/etcd/process/adopt.ts';
 import { checkEtcdCanRead } from '../../adapters/x509/etcd-compatibility.ts';
@@ -18,6 +19,7 @@ import type {
   TlsFiles,
 } from '../../base/config/node-config.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import type { Log } from '../../base/log/create-log.ts';
 import { renewExpired } from './renewal.ts';
 
@@ -98,7 +100,7 @@ async function renewExpiredCertificates(
     return [];
   });
   if (renewed.length === 0) return false;
-  log.warn(`Renewed the expired certificates (${renewed.join(', ')}) with --ca-key.`);
+  log.warn(say`Renewed the expired certificates (${renewed.join(', ')}) with ${option('ca-key')}.`);
   return true;
 }
 

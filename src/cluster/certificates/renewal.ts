@@ -1,10 +1,12 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { option } from '../../../machines/advice/wording.ts';
 import type { Authority } from '../../adapters/x509/authority.ts';
 import { replaceLeaf, writeFiles } from '../../adapters/x509/certificate-files.ts';
 import { pkiError } from '../../adapters/x509/failure.ts';
 import { type Certificate, readCertificates } from '../../adapters/x509/read-certificates.ts';
 import type { KeyPairFiles, TlsFiles } from '../../base/config/node-config.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import { readPemText } from '../../base/files/pem-file.ts';
 import { standardKey } from '../../e2db/tls-options.ts';
 
@@ -144,7 +146,7 @@ export async function renewCertificates(
     if (ca === null) {
       throw new E2dError(`This node does not have the private key of ${leaf.caFile}.`, {
         code: 'E2D_PKI_AUTHORITY',
-        remedy: 'Pass it with --ca-key, or run "e2d pki renew" to renew the certificates.',
+        remedy: say`Pass it with ${option('ca-key')}, or run "e2d pki renew" to renew the certificates.`,
       });
     }
     const old = await readPemText(leaf.path);

@@ -1,3 +1,4 @@
+import { option } from '../../../machines/advice/wording.ts';
 import type { NodeContext } from '../../../machines/context.ts';
 import { databaseUse, isFragmented } from '../../../machines/defrag/defragmentation.ts';
 import type { DefragmentationFacts } from '../../../machines/defrag/facts.ts';
@@ -5,6 +6,7 @@ import type { DefragmentationOutcome } from '../../../machines/defrag/outcomes.t
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { mebibytes } from '../../../machines/mebibytes.ts';
 import { formatDuration } from '../../base/config/durations.ts';
+import { say } from '../../base/errors/say.ts';
 import type { DriverEntry } from '../shared/effects.ts';
 import type { LogEvent } from '../shared/log-events.ts';
 import { skippedDefragmentations } from './disk-space.ts';
@@ -100,7 +102,7 @@ export function fragmentedWarning({
   if (longestStallMs <= defragMaxStallMs) return null;
   return (
     `${describeUnusedSpace({ databases })}. Automatic defragmentation is skipped, because a member would be ` +
-    `unavailable for about ${formatDuration(longestStallMs)}, longer than --defrag-max-stall. Run ` +
+    say`unavailable for about ${formatDuration(longestStallMs)}, longer than ${option('defrag-max-stall')}. Run ` +
     '"e2d defrag" at a convenient time'
   );
 }

@@ -1,6 +1,8 @@
+import { machine } from '../../../machines/advice/wording.ts';
 import { type Clock, systemClock } from '../../base/clock/clock.ts';
 import { missingAddressFinder } from '../../base/config/missing-address.ts';
 import type { EtcdUrls } from '../../base/config/node-config.ts';
+import { say } from '../../base/errors/say.ts';
 
 /** An address can be missing briefly, for example if a cable is unplugged or a lease is renewed. */
 const lostAfterMs = 60_000;
@@ -19,6 +21,8 @@ export function lostAddressFinder(
     const address = await findMissingAddress();
     missingSinceMs = address === null ? null : (missingSinceMs ?? clock.nowMs());
     const isLost = missingSinceMs !== null && clock.nowMs() - missingSinceMs >= lostAfterMs;
-    return isLost ? `the address ${address} has been missing from this machine for a minute` : null;
+    return isLost
+      ? say`the address ${address} has been missing from this ${machine} for a minute`
+      : null;
   };
 }

@@ -1,3 +1,5 @@
+import { option } from '../../../machines/advice/wording.ts';
+import { say } from '../../base/errors/say.ts';
 /** Checks and records the disk of `--wal-dir`. Only a node that needs it loads this file. */
 
 import { constants } from 'node:fs';
@@ -46,7 +48,7 @@ export async function findWalDiskProblem(
     return {
       problem: `${directory} holds the WAL of the data directory ${other}`,
       remedy:
-        'give each node its own --wal-dir. If this data directory is a copy of that one, copy it ' +
+        say`give each node its own ${option('wal-dir')}. If this data directory is a copy of that one, copy it ` +
         'again with "cp -aL", which includes the WAL',
     };
   }
@@ -68,7 +70,7 @@ export async function recordWalDisk(location: MarkerLocation): Promise<void> {
 
 export async function refuseFileAsWalDir(walDir: string): Promise<void> {
   if (await isFile(walDir)) {
-    throw new E2dError(`Cannot use --wal-dir ${walDir}: it is a file.`, {
+    throw new E2dError(say`Cannot use ${option('wal-dir')} ${walDir}: it is a file.`, {
       code: 'E2D_DATA_DIR',
       remedy: 'Pass a directory.',
     });
@@ -80,7 +82,7 @@ export async function ensureWalDir(walDir: string, dataDir: string): Promise<voi
   await refuseFileAsWalDir(walDir);
   await ensureDataDir(walDir);
   await access(walDir, constants.W_OK).catch((cause: NodeJS.ErrnoException) => {
-    throw new E2dError(`Cannot write to --wal-dir ${walDir}: ${textOf(cause)}.`, {
+    throw new E2dError(say`Cannot write to ${option('wal-dir')} ${walDir}: ${textOf(cause)}.`, {
       code: 'E2D_DATA_DIR',
       remedy: cause.code === 'EROFS' ? readOnlyRemedy : 'Make the e2d user its owner.',
       cause,

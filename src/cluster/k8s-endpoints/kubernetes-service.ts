@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
+import { option } from '../../../machines/advice/wording.ts';
 import type { NodeEffects } from '../../../machines/effects.ts';
 import {
   type KubernetesApi,
@@ -15,6 +16,7 @@ import { pollUntilAborted } from '../../base/clock/polling.ts';
 import { isDnsLabel } from '../../base/config/discovery.ts';
 import { hostOf, portOf } from '../../base/config/host-of.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 
 type Request = NodeEffects['publishEndpoints']['input'];
 
@@ -186,7 +188,7 @@ async function ensureService(
       code: 'E2D_KUBERNETES_SERVICE',
       remedy:
         `Run "kubectl create namespace ${namespace}", or use another namespace in ` +
-        '--k8s-endpoints.',
+        say`${option('k8s-endpoints')}.`,
     });
   }
   if (Object.keys(existing.spec.selector ?? {}).length > 0) {
@@ -195,7 +197,7 @@ async function ensureService(
       {
         code: 'E2D_KUBERNETES_SERVICE',
         remedy:
-          'Set --k8s-endpoints to a Service without a selector. e2d creates it if it does not ' +
+          say`Set ${option('k8s-endpoints')} to a Service without a selector. e2d creates it if it does not ` +
           'exist.',
       },
     );
@@ -282,7 +284,7 @@ function refuseForeignSlices(
   throw new E2dError(`The Service ${name} points to another cluster (lineage ${other}).`, {
     code: 'E2D_KUBERNETES_SERVICE',
     remedy:
-      'Set --k8s-endpoints to another Service. Or, if that cluster is permanently gone, run ' +
+      say`Set ${option('k8s-endpoints')} to another Service. Or, if that cluster is permanently gone, run ` +
       `"kubectl -n ${namespace} delete endpointslices -l kubernetes.io/service-name=${name}".`,
   });
 }

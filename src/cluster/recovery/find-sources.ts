@@ -1,5 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { option } from '../../../machines/advice/wording.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { EndpointTls } from '../../adapters/etcd/client/connection.ts';
 import { createEndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
@@ -11,6 +12,7 @@ import { pause } from '../../base/clock/pause.ts';
 import type { EtcdLogin } from '../../base/config/node-config.ts';
 import type { Paths } from '../../base/config/paths.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import type { BackupReader } from '../backup/listing/backup-reader.ts';
 import type { RecoveryFindings } from './plan-recovery.ts';
 import {
@@ -111,7 +113,7 @@ async function storedSources(
   { withBackup, signal }: SourceSearch,
 ): Promise<StoredSources> {
   const unavailable = (problem: string) => withoutStore(problem, query);
-  if (withBackup === null) return unavailable('--snapshot-backup-url is not set');
+  if (withBackup === null) return unavailable(say`${option('snapshot-backup-url')} is not set`);
   const storeDeadline = deadline(storeTimeoutMs, signal);
   try {
     return await withBackup((backup) => plannedSources(backup, query), storeDeadline);

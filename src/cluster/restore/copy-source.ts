@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import { runOn } from '../../../machines/advice/wording.ts';
+import { option, runOn } from '../../../machines/advice/wording.ts';
 import { highestRevision } from '../../../machines/backup/highest-revision.ts';
 import type { RestorePlan, RestoreRequest } from '../../../machines/backup/planner/types.ts';
 import type { RestoreSourceReading } from '../../../machines/backup/snapshot-facts.ts';
@@ -109,7 +109,7 @@ export class CopySource {
     const lacksPoint =
       point !== 'latest' && !entries.some((one) => isE2dEntry(one) || one.id === point);
     if (lacksPoint && (await snapshots.catalogue.store.single({ signal })) !== null) {
-      const message = 'A snapshot file has only one point. Remove --restore-point.';
+      const message = say`A snapshot file has only one point. Remove ${option('restore-point')}.`;
       throw new E2dError(message, { code: 'E2D_RESTORE_SOURCE' });
     }
     const seeker = { lineages: [], etcdVersion: await this.#deps.etcdVersion(signal) };
@@ -190,11 +190,11 @@ function remedyFor(error: E2dError | undefined): string | undefined {
       return error.remedy;
     case 'E2D_CHAIN_FORKED':
     case 'E2D_CHAIN_UNVERIFIED':
-      return `Set --restore-point to ${error.restorePoints.join(' or ')}.`;
+      return say`Set ${option('restore-point')} to ${error.restorePoints.join(' or ')}.`;
     case 'E2D_SNAPSHOT_UNKNOWN':
     case 'E2D_CHAIN_BROKEN':
       return (
-        'To find a value for --restore-point, run "e2d snapshot list --ranges" with the source ' +
+        say`To find a value for ${option('restore-point')}, run "e2d snapshot list --ranges" with the source ` +
         'as --snapshot-backup-url.'
       );
     default:

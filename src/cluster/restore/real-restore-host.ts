@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { option } from '../../../machines/advice/wording.ts';
 import { idInSource } from '../../../machines/backup/snapshot-id.ts';
 import type { DataOwner } from '../../../machines/disk-facts.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
@@ -8,6 +9,7 @@ import { readLoggedRevision } from '../../adapters/etcd/data-dir/unapplied-write
 import type { Clock } from '../../base/clock/clock.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import type { Log } from '../../base/log/create-log.ts';
 import type { StoreManager } from '../backup/manager.ts';
 import { requireBackupStore } from '../backup/require-backup-store.ts';
@@ -132,9 +134,12 @@ async function stage(
 
 function requireSource({ source }: RestoreHostDeps): CopySource {
   if (source !== undefined) return source;
-  throw new E2dError('This node agreed to a restore, but no longer has its --restore-from.', {
-    code: 'E2D_RESTORE_SOURCE',
-  });
+  throw new E2dError(
+    say`This node agreed to a restore, but no longer has its ${option('restore-from')}.`,
+    {
+      code: 'E2D_RESTORE_SOURCE',
+    },
+  );
 }
 
 /**

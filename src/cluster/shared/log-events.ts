@@ -1,4 +1,6 @@
+import { machine } from '../../../machines/advice/wording.ts';
 import type { RuleId } from '../../../machines/rules.ts';
+import { say } from '../../base/errors/say.ts';
 
 /** The meaning of each value that `news` has in the log, for programs that watch it. */
 export const logEventMeanings = {
@@ -13,7 +15,7 @@ export const logEventMeanings = {
   'etcd.back': "This node's etcd is serving again.",
   'member.half': 'On another node, only etcd or only e2d is reachable.',
   'member.whole': 'Both etcd and e2d are reachable on that node again.',
-  'node.dead': 'A node is unreachable: its machine, its e2d or its network is down.',
+  'node.dead': say`A node is unreachable: its ${machine}, its e2d or its network is down.`,
   'node.stopped': 'A node was shut down gracefully.',
   'node.back': 'An unreachable node is back.',
   'member.kept':

@@ -1,20 +1,20 @@
+import { machine } from '../../../machines/advice/wording.ts';
 import { toErrorInfo } from '../../../machines/runtime/params.ts';
 import { peersWithoutClaim } from '../../../machines/shutdown/decisions.ts';
+import { say } from '../../base/errors/say.ts';
 import type { DriverEntry } from '../shared/effects.ts';
 import type { LogEvent } from '../shared/log-events.ts';
 
 type Step = Pick<DriverEntry, 'event' | 'snapshot'>;
 
-const consequence =
-  'Unless another member writes one, new machines will not restore this cluster automatically';
+const consequence = say`Unless another member writes one, new ${machine}s will not restore this cluster automatically`;
 
 /** Logs whether a stop left a shutdown record, and a start that could not claim it (S29). */
 export function shutdownLogEvents(step: Step): readonly LogEvent[] {
   const { event } = step;
   const common = { news: 'cluster.shutdown', rule: 'S29' } as const;
   if (event.type === 'shutdown.checked' && event['check'].kind === 'unreachable') {
-    const message =
-      'the backup store is unreachable, so this node starts without checking whether new machines took over its cluster. It keeps trying';
+    const message = say`the backup store is unreachable, so this node starts without checking whether new ${machine}s took over its cluster. It keeps trying`;
     return [{ ...common, level: 'warn', sentence: message }];
   }
   if (event.type === 'xstate.done.actor.recordShutdown') {
@@ -23,7 +23,7 @@ export function shutdownLogEvents(step: Step): readonly LogEvent[] {
       revision === null
         ? `no shutdown record was written: other members have not stopped yet, or the backup lacks their last writes. ${consequence}`
         : `wrote the shutdown record at revision ${revision}. A majority of the members has ` +
-          'stopped, and all writes are backed up. New machines can restore the cluster ' +
+          say`stopped, and all writes are backed up. New ${machine}s can restore the cluster ` +
           'automatically once no old member responds';
     return [{ ...common, level: 'info', sentence: message }];
   }

@@ -1,8 +1,10 @@
+import { machine } from '../../../machines/advice/wording.ts';
 import type { StoreReading } from '../../../machines/backup/snapshot-facts.ts';
 import type { NodeEffects } from '../../../machines/effects.ts';
 import { isClaimOf } from '../../../machines/lifecycle/clean-shutdown.ts';
 import type { CleanShutdown } from '../../../machines/shutdown/facts.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import { requireBackupStore } from '../backup/require-backup-store.ts';
 import type { NodeResources } from '../shared/resources.ts';
 import type { HasShutdownHost, ShutdownHost } from './host.ts';
@@ -64,7 +66,7 @@ export async function takeOver(
     throw refusal('an old member has returned and claimed the shutdown record');
   }
   if (!isClaimOf(claim.nodes, nodes)) {
-    throw refusal('other new machines have claimed the shutdown record');
+    throw refusal(say`other new ${machine}s have claimed the shutdown record`);
   }
   await log.prune(latest).catch(() => undefined);
 }
@@ -72,6 +74,6 @@ export async function takeOver(
 function refusal(reason: string): E2dError {
   return new E2dError(`The automatic restore was cancelled (S29): ${reason}.`, {
     code: 'E2D_DATA_AT_STAKE',
-    remedy: 'Start the old machines, or run "e2d status" to see which backup can be restored.',
+    remedy: say`Start the old ${machine}s, or run "e2d status" to see which backup can be restored.`,
   });
 }

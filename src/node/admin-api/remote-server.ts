@@ -2,8 +2,10 @@ import { constants } from 'node:crypto';
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
+import { option } from '../../../machines/advice/wording.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
+import { say } from '../../base/errors/say.ts';
 import { ConnectionLimiter, type ConnectionLimits } from './connection-limiter.ts';
 import { type ExchangeLimits, exchangeLimits, serveJsonRequest } from './line-exchange.ts';
 import { alsoListenOn } from './more-listeners.ts';
@@ -140,7 +142,7 @@ export function authenticate(socket: TLSSocket): RemoteCaller | ErrorResponse {
     const remedy =
       why === 'CERT_HAS_EXPIRED'
         ? 'The certificate has expired. If e2d issued it, renew it with "e2d pki renew".'
-        : 'Use a client certificate signed by the CA in --control-ca-cert.';
+        : say`Use a client certificate signed by the CA in ${option('control-ca-cert')}.`;
     return refusal(`the client certificate was rejected (${why})`, { code, remedy });
   }
   const role = roleOf(certificate);
@@ -196,7 +198,7 @@ async function listen(
   } catch (cause) {
     throw new E2dError(`The admin API cannot listen on ${host}:${port}: ${textOf(cause)}.`, {
       code: 'E2D_CONTROL_ADDR',
-      remedy: 'Set --control-addr to a local address with a free port.',
+      remedy: say`Set ${option('control-addr')} to a local address with a free port.`,
       cause,
     });
   }

@@ -1,5 +1,7 @@
+import { option } from '../../../../machines/advice/wording.ts';
 import type { EtcdChecksum } from '../../../../machines/desired-state.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
+import { say } from '../../../base/errors/say.ts';
 import type { EtcdBinaries } from './etcd-binaries.ts';
 import { exactVersionOf, parseVersionPin } from './etcd-version.ts';
 import { builtInChecksum, releaseArchOf } from './releases.ts';
@@ -32,7 +34,7 @@ export function contradictsBuiltIn(given: EtcdChecksum, builtIn: readonly string
       `${given.version}, ${builtIn.join(' or ')}.`,
     {
       code: 'E2D_ETCD_VERSION',
-      remedy: 'Check the version, or omit the checksum. For your own build, use --etcd-bin-dir.',
+      remedy: say`Check the version, or omit the checksum. For your own build, use ${option('etcd-bin-dir')}.`,
     },
   );
 }

@@ -1,5 +1,7 @@
 import { dirname, resolve } from 'node:path';
+import { option } from '../../../../machines/advice/wording.ts';
 import { E2dError, textOf } from '../../../base/errors/e2d-error.ts';
+import { say } from '../../../base/errors/say.ts';
 import { cacheDirOf, readCache } from './cache.ts';
 import {
   type EtcdBinaries,
@@ -61,9 +63,9 @@ async function useBinDir(
 }
 
 function badBinDir(dir: string, reason: string): E2dError {
-  return new E2dError(`Cannot use --etcd-bin-dir ${dir}: ${reason}.`, {
+  return new E2dError(say`Cannot use ${option('etcd-bin-dir')} ${dir}: ${reason}.`, {
     code: 'E2D_ETCD_BIN_DIR',
-    remedy: 'Use a directory that contains etcd and etcdctl 3.5 to 3.7, or omit --etcd-bin-dir.',
+    remedy: say`Use a directory that contains etcd and etcdctl 3.5 to 3.7, or omit ${option('etcd-bin-dir')}.`,
   });
 }
 

@@ -4,9 +4,11 @@ import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
+import { machine } from '../../../../machines/advice/wording.ts';
 import { describeChecksum } from '../../../../machines/versions/checksums.ts';
 import { explainDiskError, isDiskUnwritable } from '../../../base/errors/disk-errors.ts';
 import { E2dError, textOf } from '../../../base/errors/e2d-error.ts';
+import { say } from '../../../base/errors/say.ts';
 import type { EtcdBinaries } from './etcd-binaries.ts';
 import { supportOf } from './etcd-version.ts';
 import { installToCache, withWorkDir } from './install-to-cache.ts';
@@ -74,7 +76,7 @@ function checksumError({ url, sha256, source }: EtcdRelease, actual: string): E2
       code: 'E2D_ETCD_CHECKSUM',
       remedy:
         `Nothing was installed. ${advice}. If it fails again, check E2D_ETCD_RELEASES_URL and ` +
-        'any proxy between this machine and that server.',
+        say`any proxy between this ${machine} and that server.`,
     },
   );
 }

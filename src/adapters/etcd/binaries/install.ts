@@ -1,4 +1,6 @@
+import { option } from '../../../../machines/advice/wording.ts';
 import { E2dError, textOf } from '../../../base/errors/e2d-error.ts';
+import { say } from '../../../base/errors/say.ts';
 import { cacheDirOf, readCache } from './cache.ts';
 import { downloadHint } from './download-hint.ts';
 import type { EtcdBinaries, EtcdSearch } from './etcd-binaries.ts';
@@ -100,7 +102,7 @@ function notFound(
     code: 'E2D_ETCD_NOT_FOUND',
     remedy:
       (hint === null ? '' : `${hint} `) +
-      'Set --etcd-bin-dir to a directory with etcd and etcdctl, or set ' +
+      say`Set ${option('etcd-bin-dir')} to a directory with etcd and etcdctl, or set ` +
       'E2D_ETCD_RELEASES_URL to a release mirror. For a release that e2d does not know, give ' +
       'its full version and its checksum.',
   });

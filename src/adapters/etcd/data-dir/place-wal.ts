@@ -1,5 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { option } from '../../../../machines/advice/wording.ts';
 import { textOf } from '../../../base/errors/e2d-error.ts';
 import { say } from '../../../base/errors/say.ts';
 import { isTaken } from '../../../base/files/exists.ts';
@@ -46,7 +47,7 @@ export async function placeWal(dirs: MemberDirs, now: Date): Promise<PlacedWal> 
     if (isNew) await mkdir(join(wal, nestedWalName), { recursive: true, mode: 0o700 });
     if (dirs.walDir !== null) {
       problem =
-        `--wal-dir has no effect while a disk is mounted at ${wal}. Stop e2d, and mount that ` +
+        say`${option('wal-dir')} has no effect while a disk is mounted at ${wal}. Stop e2d, and mount that ` +
         `disk at ${dirs.walDir} instead`;
     }
   } else if (!isNew) {

@@ -1,3 +1,4 @@
+import { option } from '../../../../machines/advice/wording.ts';
 import type { EtcdSettings } from '../../../../machines/desired-state.ts';
 import { flagsOfEnvironment, parseExtraArguments } from '../../../base/config/extra-arguments.ts';
 import { say } from '../../../base/errors/say.ts';
@@ -59,7 +60,7 @@ export function overriddenOptionWarnings(
   return isOtherVersion
     ? [
         ...warnings,
-        `--etcd-version ${local.version} is ignored and can be removed: the cluster spec sets ` +
+        say`${option('etcd-version')} ${local.version} is ignored and can be removed: the cluster spec sets ` +
           `etcd ${version}.`,
       ]
     : warnings;

@@ -1,3 +1,5 @@
+import { option } from '../../../../machines/advice/wording.ts';
+import { say } from '../../../base/errors/say.ts';
 import type { EtcdVersion } from '../binaries/etcd-version.ts';
 /** All of e2d's defaults for etcd flags are defined in this file. */
 
@@ -114,7 +116,7 @@ export const defaultFlags: readonly DefaultFlag[] = [
     why:
       'The JSON gateway connects to etcd with its own certificate. With authentication ' +
       "enabled, gateway clients would get the permissions of that certificate's user. e2d does " +
-      'not need the gateway. --grpc-gateway turns it on.',
+      say`not need the gateway. ${option('grpc-gateway')} turns it on.`,
     withClientCertificates: true,
   },
   {

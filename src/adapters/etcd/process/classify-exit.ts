@@ -1,3 +1,4 @@
+import { machine } from '../../../../machines/advice/wording.ts';
 import type { EtcdExitKind, EtcdExitReason } from '../../../../machines/exit-facts.ts';
 import { say } from '../../../base/errors/say.ts';
 import {
@@ -66,7 +67,7 @@ const rules: readonly Rule[] = [
   {
     kind: 'bad-flags',
     pattern: /listen tcp (\S+): bind: cannot assign requested address/,
-    sentence: 'etcd cannot listen on $1: the address does not belong to this machine.',
+    sentence: say`etcd cannot listen on $1: the address does not belong to this ${machine}.`,
   },
   {
     kind: 'bad-flags',

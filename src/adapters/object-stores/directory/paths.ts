@@ -1,5 +1,7 @@
 import { dirname, resolve } from 'node:path';
+import { option } from '../../../../machines/advice/wording.ts';
 import { shellQuote } from '../../../../machines/shell-quote.ts';
+import { say } from '../../../base/errors/say.ts';
 import { mkdir, stat } from '../limited-files.ts';
 import { storeError } from '../store-error.ts';
 import { codeOf, fileStoreError, syncDirectory } from './errors.ts';
@@ -43,7 +45,7 @@ export async function findFileRoot(path: string): Promise<FileRoot> {
     place: fileUrlOf(path),
     doing: 'open its directory',
     detail: `${found.isFile ? siblingPath : path} is not a directory`,
-    remedy: 'Set --snapshot-backup-url to a directory.',
+    remedy: say`Set ${option('snapshot-backup-url')} to a directory.`,
   });
 }
 

@@ -1,6 +1,8 @@
+import { option } from '../../../../machines/advice/wording.ts';
 import type { AccessKey, S3Settings } from '../../../base/config/store-settings.ts';
 import type { S3Location } from '../../../base/config/store-url.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
+import { say } from '../../../base/errors/say.ts';
 import { failureOf } from './errors.ts';
 import { type CredentialSource, RenewingCredentials } from './renewed-credentials.ts';
 
@@ -32,7 +34,7 @@ async function roleArn(): Promise<string> {
 function noRoleError(reason: string, cause?: unknown): E2dError {
   return new E2dError(`Cannot assume this instance's role: ${reason}.`, {
     code: 'E2D_STORE_DENIED',
-    remedy: 'Attach a role to the instance, or remove --aws-role-session-name.',
+    remedy: say`Attach a role to the instance, or remove ${option('aws-role-session-name')}.`,
     cause,
   });
 }
@@ -128,7 +130,7 @@ async function regionFromInstance(storeUrl: string): Promise<string> {
   } catch (cause) {
     throw new E2dError(`Cannot determine the region of ${storeUrl}.`, {
       code: 'E2D_STORE_FAILED',
-      remedy: 'Set --s3-region or AWS_REGION. The region is detected automatically only on EC2.',
+      remedy: say`Set ${option('s3-region')} or AWS_REGION. The region is detected automatically only on EC2.`,
       cause,
     });
   }

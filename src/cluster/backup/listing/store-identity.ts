@@ -1,5 +1,7 @@
+import { machine, option } from '../../../../machines/advice/wording.ts';
 import type { UnknownSnapshot } from '../../../../machines/backup/snapshot-entry.ts';
 import { E2dError, textOf } from '../../../base/errors/e2d-error.ts';
+import { say } from '../../../base/errors/say.ts';
 import type { MachineMarker, SeenSnapshot } from '../../disk/machine-marker.ts';
 import type { VerifyStoreIdentity } from './read-catalogue.ts';
 import type { StoreRecord } from './store-record.ts';
@@ -100,7 +102,7 @@ function missingSnapshot(
         'truncated. The backup store is an older copy, or is still being copied. If the ' +
         `snapshot is permanently lost, remove ${file}.`
       : `Snapshot ${id}, the newest that this node has seen, was in ${seenAt} and is missing ` +
-        'from this backup store. Check --snapshot-backup-url. If the snapshot is permanently ' +
+        say`from this backup store. Check ${option('snapshot-backup-url')}. If the snapshot is permanently ` +
         `lost, remove ${file}.`;
   return { id, isOwn: true, lineage, isBroken: false, problem };
 }
@@ -121,7 +123,7 @@ function wrongStoreError(message: string): E2dError {
 
 function cannotRecordMessage(problem: unknown): string {
   return (
-    `Cannot record the backup store on this machine (${textOf(problem)}), so an empty mount ` +
+    say`Cannot record the backup store on this ${machine} (${textOf(problem)}), so an empty mount ` +
     'point could be mistaken for an empty backup store. Set $STATE_DIRECTORY to a writable ' +
     'directory.'
   );

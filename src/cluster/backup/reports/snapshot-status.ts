@@ -1,3 +1,4 @@
+import { option } from '../../../../machines/advice/wording.ts';
 import {
   changeLogIsEnabled,
   changeLogIsSufficient,
@@ -17,6 +18,7 @@ import type {
 import { describeUnknown } from '../../../../machines/verdict.ts';
 import type { Clock } from '../../../base/clock/clock.ts';
 import { formatDuration } from '../../../base/config/durations.ts';
+import { say } from '../../../base/errors/say.ts';
 import type { ContinuityReport } from '../change-log/continuity-watch.ts';
 import type { StoreUsageReport } from '../change-log/continuous-backup.ts';
 import { failedRestoreTestWarning } from './restore-test-status.ts';
@@ -159,7 +161,7 @@ export function snapshotWarnings(report: SnapshotReport | null): readonly string
 function overdueTestWarning(report: SnapshotReport): string | null {
   const { state, proof, proofOverdue, untestedMs = 0, verifyIntervalMs } = report;
   if (!proofOverdue || verifyIntervalMs === null) return null;
-  const limit = `more than twice --snapshot-verify-interval (${formatDuration(verifyIntervalMs)})`;
+  const limit = say`more than twice ${option('snapshot-verify-interval')} (${formatDuration(verifyIntervalMs)})`;
   return state === 'idle' || proof === null
     ? `no restore test has finished for ${formatWholeSeconds(untestedMs)}, ${limit}. Check ` +
         'whether e2d keeps restarting, for example because it lacks memory'
@@ -172,7 +174,7 @@ function restoreTimeWarnings({ restoreTime }: SnapshotReport): readonly string[]
   const { minimumMs, targetMs } = restoreTime;
   if (targetMs === null || minimumMs <= targetMs) return [];
   return [
-    `--restore-time-target (${formatDuration(targetMs)}) cannot be met: even a new snapshot ` +
+    say`${option('restore-time-target')} (${formatDuration(targetMs)}) cannot be met: even a new snapshot ` +
       `takes about ${formatWholeSeconds(minimumMs + 999)} to restore. Raise the target, or ` +
       'make the database smaller',
   ];

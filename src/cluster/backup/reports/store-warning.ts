@@ -1,5 +1,7 @@
+import { option } from '../../../../machines/advice/wording.ts';
 import type { NodeContext } from '../../../../machines/context.ts';
 import { peersWithOtherStore } from '../../../../machines/lifecycle/lifecycle-facts.ts';
+import { say } from '../../../base/errors/say.ts';
 
 /** Warns that a copy without a backup store of its own would return to its source's data. */
 export function restoreFromWarning({ settings, data }: NodeContext): string | null {
@@ -7,7 +9,7 @@ export function restoreFromWarning({ settings, data }: NodeContext): string | nu
   return restoreFrom === undefined || snapshots !== null || data.kind !== 'readable'
     ? null
     : `this cluster has no backup store, so losing all disks would restore ${restoreFrom.url}. ` +
-        'All writes made in this cluster would be lost. Set --snapshot-backup-url';
+        say`All writes made in this cluster would be lost. Set ${option('snapshot-backup-url')}`;
 }
 
 /**
@@ -21,6 +23,6 @@ export function storeWarning({ settings, identity, peers }: NodeContext): string
   const descriptions = others.map((other) => `${other.name} uses ${other.storeUrl}`).join(', ');
   return (
     `the nodes use different backup stores: ${identity.name} uses ${storeUrl}, ${descriptions}. Set ` +
-    'the same --snapshot-backup-url on all nodes'
+    say`the same ${option('snapshot-backup-url')} on all nodes`
   );
 }

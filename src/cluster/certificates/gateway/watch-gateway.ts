@@ -1,3 +1,4 @@
+import { option } from '../../../../machines/advice/wording.ts';
 import type { ConnectionOptions } from '../../../adapters/etcd/client/connection.ts';
 import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
 import {
@@ -10,6 +11,7 @@ import type { Clock } from '../../../base/clock/clock.ts';
 import { pollUntilAborted } from '../../../base/clock/polling.ts';
 import type { NodeConfig } from '../../../base/config/node-config.ts';
 import { textOf } from '../../../base/errors/e2d-error.ts';
+import { say } from '../../../base/errors/say.ts';
 import type { Log } from '../../../base/log/create-log.ts';
 import type { OwnMember } from '../host.ts';
 import { type RunningGateway, readRunningGateway } from './running-gateway.ts';
@@ -88,7 +90,7 @@ function outageWarning(certificate: RunningGateway | null, { config }: GatewayWa
   if (!certificate.isServed && certificate.user !== null) {
     return (
       `The JSON gateway is off, because its clients could act as the CN of ${certificate.path}. ` +
-      `${remedy}. If no client logs in with a certificate, set --client-cert-login=false instead`
+      say`${remedy}. If no client logs in with a certificate, set ${option('client-cert-login')}=false instead`
     );
   }
   if (!certificate.isServed) return 'The JSON gateway is off until etcd restarts';

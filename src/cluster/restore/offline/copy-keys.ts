@@ -1,9 +1,11 @@
+import { machine } from '../../../../machines/advice/wording.ts';
 import type { CallOptions, LeaseId } from '../../../adapters/etcd/client/endpoint.ts';
 import { keepAlive } from '../../../adapters/etcd/client/keep-alive.ts';
 import { keyPages } from '../../../adapters/etcd/client/key-pages.ts';
 import { systemClock } from '../../../base/clock/clock.ts';
 import { anySignal } from '../../../base/clock/deadline.ts';
 import { pollUntilAborted } from '../../../base/clock/polling.ts';
+import { say } from '../../../base/errors/say.ts';
 import type { ScratchEtcd } from './scratch-etcd.ts';
 import { restoreFailedError } from './tool-failure.ts';
 
@@ -118,7 +120,7 @@ async function renew(ids: readonly LeaseId[], context: CopyContext): Promise<voi
   );
   if (ttls.some((seconds) => seconds <= 0)) {
     throw restoreFailedError(
-      'A lease expired while its keys were being copied: this machine is too slow.',
+      say`A lease expired while its keys were being copied: this ${machine} is too slow.`,
     );
   }
   for (const id of ids) scheduleRenewal(id, context);

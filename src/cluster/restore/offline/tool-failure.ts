@@ -1,5 +1,7 @@
 import { basename } from 'node:path';
+import { machine } from '../../../../machines/advice/wording.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
+import { say } from '../../../base/errors/say.ts';
 import type { ToolResult } from './run-tool.ts';
 
 /**
@@ -66,7 +68,7 @@ function shortened(text: string): string {
 export function restoreFailedError(message: string, cause?: unknown): E2dError {
   return new E2dError(message, {
     code: 'E2D_RESTORE_FAILED',
-    remedy: 'Fix the problem on this machine and try again.',
+    remedy: say`Fix the problem on this ${machine} and try again.`,
     cause,
   });
 }

@@ -1,5 +1,6 @@
 import { open, rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { machine, option } from '../../../../machines/advice/wording.ts';
 import { blocker, type Finding, warning } from '../../../../machines/preflight/finding.ts';
 import type { EtcdBinaries } from '../../../adapters/etcd/binaries/etcd-binaries.ts';
 import { Connection } from '../../../adapters/etcd/client/connection.ts';
@@ -10,6 +11,7 @@ import { systemClock } from '../../../base/clock/clock.ts';
 import { deadline } from '../../../base/clock/deadline.ts';
 import { pause } from '../../../base/clock/pause.ts';
 import { flagsOfEnvironment, parseExtraArguments } from '../../../base/config/extra-arguments.ts';
+import { say } from '../../../base/errors/say.ts';
 import { runTool } from '../../restore/offline/run-tool.ts';
 import {
   makeScratchDirectory,
@@ -127,7 +129,7 @@ async function outcomeOf(
   return [
     warning(
       `A test instance of etcd ${trial.binaries.version} did not serve within ${timeoutMs / 1000} s.`,
-      'Check the load of this machine.',
+      say`Check the load of this ${machine}.`,
     ),
   ];
 }
@@ -137,8 +139,7 @@ function rejection(
   exit: { readonly code: number | null; readonly signal: string | null },
   log: string,
 ): Finding {
-  const flagRemedy =
-    'Nothing was changed. Correct the flag in your command. If it was set earlier, remove it with "e2d cluster set --etcd FLAG=", from --etcd-extra-args, or from the etcd that you adopt.';
+  const flagRemedy = say`Nothing was changed. Correct the flag in your command. If it was set earlier, remove it with "e2d cluster set --etcd FLAG=", from ${option('etcd-extra-args')}, or from the etcd that you adopt.`;
   const [, unknown] = /flag provided but not defined: -+(\S+)/.exec(log) ?? [];
   if (unknown !== undefined) {
     return blocker(`etcd ${version} has no flag --${unknown}.`, flagRemedy);
@@ -148,5 +149,8 @@ function rejection(
   if (kind === 'bad-flags') return blocker(cause, flagRemedy);
   const lastLine = (evidence ?? log.trim().split('\n').at(-1) ?? '').slice(0, 300);
   const quote = sentence.includes(lastLine.slice(0, 40)) ? '' : ` Its last error: ${lastLine}.`;
-  return blocker(`${cause}${quote}`, `Check the flags, and that ${etcd} runs on this machine.`);
+  return blocker(
+    `${cause}${quote}`,
+    say`Check the flags, and that ${etcd} runs on this ${machine}.`,
+  );
 }
