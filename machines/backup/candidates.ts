@@ -1,6 +1,6 @@
 import type { Platform } from '../advice/platform.ts';
 import { sayOn } from '../advice/render.ts';
-import { option } from '../advice/wording.ts';
+import { commandOption } from '../advice/wording.ts';
 import { defectOf, isSnapshotTruncated, snapshotVersionBlocker } from './defects.ts';
 import { currentLineage, lineageFrom, lineagesSince, type RankedSnapshot } from './lineages.ts';
 import type { SnapshotEntry, UnknownSnapshot } from './snapshot-entry.ts';
@@ -137,5 +137,5 @@ function snapshotKeyBlocker(
   const configuredKeys =
     keyIds.length === 0 ? 'no key is configured' : `configured keys: ${keyIds.join(', ')}`;
   const say = sayOn(platform);
-  return say`It needs the encryption key ${keyId} (${configuredKeys}). Pass that key with ${option('snapshot-decryption-key-file')}.`;
+  return say`It needs the encryption key ${keyId} (${configuredKeys}). Pass that key with ${commandOption('snapshot-decryption-key-file')}.`;
 }

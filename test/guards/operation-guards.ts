@@ -84,6 +84,19 @@ export const operationGuards: readonly Guard[] = [
     },
   },
   {
+    id: 'S28-command-for-another-node',
+    rule: 'S28',
+    guard: 'a command for another node never gets the flags of the queried node',
+    prevents: 'A pasted command recovers or resets the wrong node.',
+    file: 'src/cli/status/node-flags.ts',
+    find: "(!isElsewhere || option === 'cluster-name')",
+    without: 'true',
+    caughtBy: {
+      file: 'test/unit/cli/status/node-flags.test.ts',
+      test: 'a command gets only flags that it accepts, and none if it is for another node',
+    },
+  },
+  {
     id: 'S8-reset-while-running',
     rule: 'S8',
     guard: 'a node is not reset while its e2d or etcd runs',

@@ -163,7 +163,7 @@ export const peerGuards: readonly Guard[] = [
     guard: 'a plan has exactly the required number of distinct members',
     prevents: 'Clones of one machine form a smaller cluster than requested.',
     file: 'machines/lifecycle/plan.ts',
-    find: "const problem = 'plan' in step ? planProblem(step.plan, facts.identity) : null;",
+    find: "const problem = 'plan' in step ? planProblem(step.plan, facts) : null;",
     without: 'const problem = null;',
     caughtBy: {
       file: 'test/unit/machines/lifecycle/plan.test.ts',

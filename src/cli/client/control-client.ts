@@ -13,7 +13,7 @@ import type { RestoreReceipt } from '../../cluster/restore/receipt.ts';
 import { toWireRequest } from '../../node/admin-api/wire-request.ts';
 import { formatAge } from '../output/amounts.ts';
 import { verifySocket } from './control-socket.ts';
-import { isUnknownToOlderNode, markCommandsOfOlderNode } from './older-nodes.ts';
+import { adviceOfOlderNode, isUnknownToOlderNode, markCommandsOfOlderNode } from './older-nodes.ts';
 import { connectTo, remoteConnectionError } from './remote-connection.ts';
 import { formatNodeAddress, type RemoteNode } from './remote-node.ts';
 
@@ -196,7 +196,8 @@ async function exitedError(
     problem === null
       ? `it was stopped on request ${since}.`
       : `it exited ${since}. ${problem.sentence}`;
-  const prefix = problem === null ? '' : `${problem.remedy ?? 'See its log for details.'} `;
+  const prefix =
+    problem === null ? '' : `${adviceOfOlderNode(problem.remedy ?? 'See its log for details.')} `;
   const directory = dirname(socketPath);
   return new E2dError(`e2d is not running with this state directory (${directory}): ${ended}`, {
     code: 'E2D_NOT_RUNNING',

@@ -47,11 +47,13 @@ export function isDeniedByOlderNode(message: string): boolean {
 const commandForOthers =
   /"e2d [^"\n]*"(?= (?:there|on)\b)|(?<=top e2d on [^"\n]{1,500}, run |on every node, stop e2d, run )"e2d reset"/g;
 
-/**
- * A reviver for responses. It quotes those commands as a step with `on` is rendered today, so that
- * they never get the flags of the queried node. `why` is the user's reason for a pause.
- */
+/** Quotes them as a step with `on` is rendered, so that none gets the flags of the queried node. */
+export function adviceOfOlderNode(text: string): string {
+  return text.replace(commandForOthers, (quoted) => `\`${quoted.slice(1, -1)}\``);
+}
+
+/** The same as a reviver for responses. `why` is the user's reason for a pause. */
 export function markCommandsOfOlderNode(key: string, value: unknown): unknown {
-  if (typeof value !== 'string' || key === 'why' || !value.includes('"e2d ')) return value;
-  return value.replace(commandForOthers, (quoted) => `\`${quoted.slice(1, -1)}\``);
+  const hasCommand = typeof value === 'string' && key !== 'why' && value.includes('"e2d ');
+  return hasCommand ? adviceOfOlderNode(value) : value;
 }

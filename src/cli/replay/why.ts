@@ -14,6 +14,7 @@ import type { ReplayedStep } from '../../node/event-log/replay/run-fold.ts';
 import { changedStates, chartPath, shortStateId } from '../../node/event-log/replay/state-paths.ts';
 import type { TimelineEntry } from '../../node/event-log/replay/timeline.ts';
 import { transitionText } from '../../tools/visualize/labels.ts';
+import { adviceOfOlderNode } from '../client/older-nodes.ts';
 import { transitionsTaken } from './taken-transitions.ts';
 
 type States = ReadonlyMap<string, ChartState>;
@@ -99,7 +100,7 @@ function decisionLines({ decision, decidedAtSeq }: Explanation): readonly string
   return [
     ...block('Decision', [
       `${decision.kind}${path}, decided at entry ${decidedAtSeq}`,
-      ...(decision.kind === 'ask' ? [`what to do: ${decision.command}`] : []),
+      ...(decision.kind === 'ask' ? [`what to do: ${adviceOfOlderNode(decision.command)}`] : []),
     ]),
     ...block('Reason', [decision.reason]),
     ...block('Facts', nonEmpty(facts)),

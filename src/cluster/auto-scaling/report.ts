@@ -1,3 +1,4 @@
+import { option, words } from '../../../machines/advice/wording.ts';
 import { groupIsAwaited, instanceIsRetained } from '../../../machines/auto-scaling/decisions.ts';
 import type { AutoScalingReport } from '../../../machines/auto-scaling/facts.ts';
 import type { NodeContext } from '../../../machines/context.ts';
@@ -65,7 +66,10 @@ function groupWait(context: NodeContext): WaitReport {
         sentence: 'cannot tell whether this instance is in service or in a warm pool',
         ...advise(
           takeAction('fix-cause', 'Fix the problem in the warning. e2d retries automatically.'),
-          takeAction('change-flags', 'Outside an Auto Scaling group, drop --aws-lifecycle-hooks.'),
+          takeAction(
+            'change-flags',
+            words`Outside an Auto Scaling group, drop ${option('aws-lifecycle-hooks')}.`,
+          ),
         ),
       };
     default:

@@ -114,7 +114,7 @@ function restoreWait(snapshot: NodeSnapshot): WaitReport | null {
     const isRetried = order === null || order.kind === 'approve';
     const free = takeAction(
       'repair-disk',
-      words`${{ action: 'enlarge-disk' }}, or free space on it. The restore continues automatically.`,
+      words`Free disk space, or ${{ action: 'enlarge-disk' }}. The restore continues automatically.`,
     );
     const isFull = isRetried && fault?.code === 'E2D_DISK_FULL';
     const advice = isFull ? advise(free) : backupRemedies(snapshot.context);

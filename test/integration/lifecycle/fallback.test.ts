@@ -210,7 +210,7 @@ test('S27, S28: the restore that e2d suggests after the data was upgraded works'
   expect(code, stderr).toBe(1);
   expect(stderr).toContain(`Cannot start etcd ${etcd35}, because the data was already upgraded`);
   const warning = await waitForWarning(node, /already upgraded/);
-  expect(warning).toMatch(/the CPU is too old.*"e2d reset".*"e2d restore SNAPSHOT"/);
+  expect(warning).toMatch(/the CPU is too old.*`e2d reset` on each.*"e2d restore SNAPSHOT"/);
   await node.stop();
   const confirmed = ['--yes', '--lineage', lineage];
   const reset = await node.runWithMarkers('reset', ...confirmed);

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { sayOn } from '../../../machines/advice/render.ts';
 import type { Identity } from '../../../machines/facts.ts';
 import { identityAtStart } from '../../../machines/lifecycle/identity-at-start.ts';
 import { refuseStep } from '../../../machines/tls-migration/refuse-step.ts';
@@ -47,7 +48,7 @@ test.each([
   'the advice for a single node %s does not mention other members',
   (_, stored, peerUrl, remedy) => {
     const refusal = start(stored, peerUrl);
-    expect(refusal).toMatchObject({ remedy: expect.stringMatching(remedy) });
+    expect(refusal && sayOn()`${refusal.remedy}`).toMatch(remedy);
     expect(JSON.stringify(refusal)).not.toMatch(/other|member|each node/);
   },
 );

@@ -197,7 +197,7 @@ describe('a rollback', () => {
     run.elapse('restoreRetry').send(probed());
     expect(poll(run, watch).verdict).toEqual({
       kind: 'failed',
-      message: 'b cannot prepare the snapshot. Run "e2d status" there for the cause',
+      message: 'b cannot prepare the snapshot. Run `e2d status` there for the cause',
     });
   });
 

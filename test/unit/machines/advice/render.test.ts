@@ -37,6 +37,7 @@ const placeholders = {
   size: 3,
   verb: 'restart',
   after: '5m',
+  timeout: '5m',
   version: '3.6',
   hosts: ['a', 'b'],
 };

@@ -120,7 +120,7 @@ describe('leadership is not transferred', () => {
     [
       'while the leader is unreachable',
       'leaderSilent',
-      /the leader a is unreachable from this machine/,
+      /the leader a is unreachable from here/,
       { wanted: null, answers: following('ma', 'b', 'c') },
     ],
   ])('%s (%s)', (_, obstacle, sentence, given) => {

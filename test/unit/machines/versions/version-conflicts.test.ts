@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { sayOn } from '../../../../machines/advice/render.ts';
 import { hazards } from '../../../../machines/versions/hazards.ts';
 import {
   clusterVersionOf,
@@ -30,7 +31,7 @@ describe('starting etcd on existing data (S23)', () => {
     ['3.4.31', '3.6.14', /3\.5 first/],
   ])('last used by %s: %s is refused', (last, own, why) => {
     const conflict = versionConflictWithData(own, last);
-    expect(`${conflict?.sentence}; ${conflict?.remedy}`).toMatch(why);
+    expect(conflict && sayOn()`${conflict.sentence}; ${conflict.remedy}`).toMatch(why);
   });
 });
 
@@ -70,7 +71,7 @@ describe('joining members of other etcd versions (S23)', () => {
     ['3.6.14', clusterOf('3.4.0', '3.4.31'), /3\.5 first/],
   ])('%s does not join %j', (own, cluster, why) => {
     const conflict = versionConflictWithCluster(own, cluster);
-    expect(`${conflict?.sentence}; ${conflict?.remedy}`).toMatch(why);
+    expect(conflict && sayOn()`${conflict.sentence}; ${conflict.remedy}`).toMatch(why);
   });
 
   test('an existing member is blocked only by known hazards', () => {

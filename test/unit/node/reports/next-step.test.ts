@@ -4,6 +4,7 @@ import { memberHash } from '../../../../machines/member-hashes.ts';
 import { warningsOfKind } from '../../../../machines/status-warning.ts';
 import { statusReport } from '../../../../src/node/reports/status.ts';
 import { member, peer, settings, status, statuses } from '../../../support/builders.ts';
+import { enterChartPod } from '../../../support/chart-pod.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
 import { following, installedRead, newEtcd } from '../../../support/installed-etcd-walks.ts';
 
@@ -325,4 +326,15 @@ describe('a node that waits for peers', () => {
   test('does not warn about old addresses once it is running', () => {
     expect(warningsWith(voter(), ['x:7980'])).toEqual([]);
   });
+});
+
+test("in a chart's pod, status names the other pod, and words remedies for the release", () => {
+  enterChartPod();
+  const peers = [peer('b', serving), peer('c', { ...serving, needsOperator: true })];
+  expect(statusReport(voter({ peers }).snapshot, inputs).next).toContain('-it c -- e2d status');
+
+  const waiting = new ChartRun().done('prepare', prepared());
+  expect(statusReport(waiting.snapshot, inputs).waitingFor?.remedies).toEqual([
+    { kind: 'action', action: 'start-members', text: expect.stringContaining('get pods') },
+  ]);
 });

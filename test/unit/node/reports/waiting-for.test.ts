@@ -173,7 +173,14 @@ describe('a waiting node reports the reason and the rule', () => {
           'quorum is lost. It needs 2 of 3 voters, but only a is reachable. Quorum will not ' +
           'return automatically, because b and c came back without data',
         command: 'e2d recover',
-        remedies: [{ kind: 'command', args: ['recover'], text: 'Run "e2d recover".' }],
+        remedies: [
+          {
+            kind: 'command',
+            args: ['recover'],
+            text: 'Run "e2d recover".',
+            wording: [{ action: 'run', args: ['recover'] }],
+          },
+        ],
       });
       const one = lost('a').send(gossip(peer('b', { data: 'lost' })));
       expect(waitingFor(one.snapshot)?.sentence).toContain('returns automatically when c is back');
