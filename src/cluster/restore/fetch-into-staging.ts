@@ -1,3 +1,5 @@
+import { randomUUID } from 'node:crypto';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import { nameOfPlan } from '../backup/change-log/point-names.ts';
@@ -26,13 +28,18 @@ export async function fetchIntoStaging(
     restoreSpaceForEntry(plan.entry, { withChanges: plan.ranges.length > 0 }),
   );
   const workDir = staging.directory;
-  const to = join(workDir, 'fetched');
+  // A cancelled attempt may still be writing its own file.
+  const to = join(workDir, `fetched-${randomUUID()}`);
   const binaries = () => staging.binaries(signal);
   const request = { to, isScratch: true, signal, snapshots, backup, binaries, workDir };
-  const { sha256, warnings, verifiedRevision } = await staging.withProgress(
-    plan.entry.storedBytes,
-    (progress) => fetchPlan(plan, { ...request, ...progress }),
-  );
-  await staging.keep(to, sha256, { name, warnings, verifiedRevision });
-  return { sha256, warnings };
+  try {
+    const { sha256, warnings, verifiedRevision } = await staging.withProgress(
+      plan.entry.storedBytes,
+      (progress) => fetchPlan(plan, { ...request, ...progress }),
+    );
+    await staging.keep(to, sha256, { name, warnings, verifiedRevision });
+    return { sha256, warnings };
+  } finally {
+    await rm(to, { force: true });
+  }
 }

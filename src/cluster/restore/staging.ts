@@ -145,8 +145,7 @@ export class RestoreStaging {
   }
 
   /**
-   * Restores the plan's content, which must already have been added, and checks the result. The
-   * content file is then removed, to free its space and avoid writing it to disk. Throws
+   * Restores the plan's content, which must already have been added, and checks the result. Throws
    * `E2D_RESTORE_FAILED` if the revision cannot be bumped as planned, because members that start at
    * different revisions would diverge.
    */
@@ -160,7 +159,7 @@ export class RestoreStaging {
   ): Promise<void> {
     const staged = this.#stagedPath(plan);
     if (await this.hasStaged(plan)) return;
-    const { sha256 = '', jumps = 1, copy } = plan.snapshot ?? {};
+    const { sha256 = '', jumps = 1, copy, replaces } = plan.snapshot ?? {};
     if (!this.#contents.has(sha256)) throw new Error(`content ${sha256} is not staged`);
     const file = this.#contentPath(sha256);
     const { size } = await stat(file);
@@ -184,7 +183,9 @@ export class RestoreStaging {
     if (verified) await writeFileAtomically(join(partialDir, verifiedFile), `${verified}\n`);
     await rename(partialDir, staged);
     await syncDirectory(this.directory);
-    await this.#removeContent(sha256);
+    // One late gossip reply cancels a plan, and the next plan needs the same content. It is given
+    // up only for an etcd that still writes to this disk.
+    if (replaces !== undefined) await this.#removeContent(sha256);
   }
 
   hasStaged(plan: BootstrapPlan): Promise<boolean> {

@@ -40,14 +40,25 @@ function planOf(id: string): BootstrapPlan {
   return { id, coordinator: 'a', members, snapshot: { id: 'one', sha256, revision: 1 } };
 }
 
-test('the downloaded snapshot is removed once it is staged, and the staged data stays', async () => {
+test('the plan that follows a cancelled one needs no second download', async () => {
+  const { dataDir, staging, fetched } = await createStaging();
+  await staging.keep(fetched, sha256);
+  await staging.stage({ plan: planOf('p-1'), ...localMember }, { signal });
+  const plan = planOf('p-2');
+  await staging.removeAllExcept([plan], sha256);
+  await staging.stage({ plan, ...localMember }, { signal });
+  await staging.install(plan);
+  expect(await readdir(dataDir)).toEqual(['member']);
+});
+
+test('a rollback removes the download once it is staged, and the staged data stays', async () => {
   const { staging, fetched } = await createStaging();
   await staging.keep(fetched, sha256);
   expect(await staging.admit({ id: 'one', sha256 }, { signal })).toMatchObject({
     sha256,
   });
   expect(await staging.hasContent(sha256)).toBe(true);
-  const plan = planOf('p-1');
+  const plan = { ...planOf('p-1'), snapshot: { id: 'one', sha256, revision: 1, replaces: 'l-1' } };
   await staging.stage({ plan, ...localMember }, { signal });
   expect(await staging.hasContent(sha256)).toBe(false);
   expect(await readdir(staging.directory)).toEqual(['p-1']);
