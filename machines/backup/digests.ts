@@ -37,6 +37,6 @@ export function lastRevisionOfRange({ first, digests }: DigestRange): number {
 }
 
 /** Tells whether changes may belong to another history, and have no digest that would show it. */
-export function isDoubtful({ since, run, digests }: Proof): boolean {
+export function mayBeOtherHistory({ since, run, digests }: Proof): boolean {
   return since !== undefined && run === undefined && digests === '';
 }

@@ -181,6 +181,10 @@ export interface FinishedBackup {
   readonly possibleRevision: number;
   /** The last revision that can be restored, or null if that is unknown. */
   readonly storedRevision: number | null;
+  /** S35: the stored revisions may be of another history than the database. */
+  readonly isUnconfirmed?: true;
+  /** The member is behind the backup, and only other members can tell whether that is complete. */
+  readonly isLeftToPeers?: true;
   /** Why the backup lacks writes of the database. */
   readonly problem?: string;
 }

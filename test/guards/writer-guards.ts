@@ -1,6 +1,7 @@
 import type { Guard } from './guard.ts';
 
 const file = 'test/unit/cluster/backup/digests/writer.test.ts';
+const stopFile = 'test/unit/cluster/shutdown/finish-backup.test.ts';
 
 export const writerGuards: readonly Guard[] = [
   {
@@ -131,9 +132,46 @@ export const writerGuards: readonly Guard[] = [
     file: 'src/cluster/shutdown/finish-backup.ts',
     find: 'if (isUndone) {',
     without: 'if (false) {',
-    caughtBy: {
-      file: 'test/unit/cluster/shutdown/finish-backup.test.ts',
-      test: 'a stop after a revert',
-    },
+    caughtBy: { file: stopFile, test: 'a stop after a revert' },
+  },
+  {
+    id: 'S35-stop-proof',
+    rule: 'S35',
+    guard: 'a failed comparison is not a match',
+    prevents: 'A stop reports a complete backup that lacks writes.',
+    file: 'src/cluster/shutdown/finish-backup.ts',
+    find: "verdict === 'same' || isTrusted",
+    without: "verdict !== 'different'",
+    caughtBy: { file: stopFile, test: 'without proof' },
+  },
+  {
+    id: 'S35-stop-majority',
+    rule: 'S35',
+    guard: 'only the reports of a majority show a revert',
+    prevents: 'A lagging member displaces newer writes.',
+    file: 'src/cluster/shutdown/reported-position.ts',
+    find: 'shutdownRecordOf(reports) === null',
+    without: 'false',
+    caughtBy: { file: stopFile, test: 'without proof' },
+  },
+  {
+    id: 'S35-stop-current',
+    rule: 'S35',
+    guard: 'a stop compares again after a new snapshot',
+    prevents: 'A lagging member displaces the new history.',
+    file: 'src/cluster/shutdown/finish-backup.ts',
+    find: 'return isCurrent ?',
+    without: 'return true ?',
+    caughtBy: { file: stopFile, test: 'starts meanwhile' },
+  },
+  {
+    id: 'S35-stop-record',
+    rule: 'S35',
+    guard: 'a shutdown record needs a comparison',
+    prevents: 'New machines restore an undone history.',
+    file: 'src/cluster/shutdown/record-shutdown.ts',
+    find: "verdict === 'different' || isUnconfirmed",
+    without: 'false',
+    caughtBy: { file: stopFile, test: 'more than an equal revision' },
   },
 ];

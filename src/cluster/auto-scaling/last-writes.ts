@@ -25,7 +25,9 @@ export async function requireBackedUp(
   const { data } = await host.inspectData();
   if (data.kind === 'none' || data.kind === 'unreadable') return;
   const request = { lineage, endpoints: [], ...because('S30', 'AWS is about to delete this disk') };
-  const { revision, storedRevision, problem } = await finishBackup(resources, request, signal);
+  const finished = await finishBackup(resources, request, signal);
+  if (finished.isLeftToPeers) return;
+  const { revision, storedRevision, problem } = finished;
   if (storedRevision !== null && storedRevision >= revision) return;
   const held = `Holding this instance until the backup has its writes up to revision ${revision}.`;
   throw new E2dError(`${held} ${problem ?? ''}`.trim(), { code: 'E2D_STORE_FAILED' });

@@ -20,6 +20,7 @@ import type { NodeEffects } from '../../../machines/effects.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import type { ObjectStore } from '../../adapters/object-stores/object-store.ts';
 import type { LogOwner } from './change-log/continuous-backup.ts';
+import type { HistoryVerdict } from './digests/compare-history.ts';
 import type { LocalRuns } from './digests/local-runs.ts';
 
 /** A node's access to the backup store. Every method rejects if the backup store fails. */
@@ -56,8 +57,8 @@ export interface SnapshotManager {
     signal: AbortSignal,
     which: { readonly areLast: boolean; readonly owner?: LogOwner | undefined },
   ): Promise<StoredChanges | null>;
-  /** S35: tells whether a member's keys show a revert. Null if no digest can be compared. */
-  hasOtherHistory(owner: LogOwner, signal: AbortSignal): Promise<boolean | null>;
+  /** S35: compares the keys of a stopped member, which may lag, with the backup. */
+  compareStopped(owner: LogOwner, signal: AbortSignal): Promise<HistoryVerdict>;
   prune(lineage: string, signal: AbortSignal): Promise<PruneResult>;
   restoreTestStatus(lineage: string, signal: AbortSignal): Promise<RestoreTestStatus>;
   runRestoreTest(snapshotId: string, signal: AbortSignal): Promise<RestoreTestResult>;

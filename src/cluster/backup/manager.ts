@@ -26,8 +26,8 @@ import { ContinuityWatch } from './change-log/continuity-watch.ts';
 import { ContinuousBackup, type LogOwner } from './change-log/continuous-backup.ts';
 import { ForkWatch } from './change-log/fork-watch.ts';
 import {
+  compareWithoutQuorum,
   compareWithStored,
-  contradictsStored,
   type HistoryVerdict,
 } from './digests/compare-history.ts';
 import { DigestReader, type DigestReaderDeps } from './digests/digest-reader.ts';
@@ -85,7 +85,8 @@ export class StoreManager implements SnapshotManager {
     this.memory = memory;
     this.#reader = reader;
     this.#continuousBackup = changes;
-    this.#taker = new SnapshotTaker({ ...deps, open, memory, changes, reader, onTaken });
+    const compare = this.compare.bind(this);
+    this.#taker = new SnapshotTaker({ ...deps, open, memory, changes, reader, compare, onTaken });
     const forks = new ForkWatch({ ...deps, onFork: (id) => changes.noteFork(id) });
     this.#continuity = new ContinuityWatch(deps.clock, () => changes.followedId, forks);
     this.#watch = new StoreWatch(deps, {
@@ -251,9 +252,9 @@ export class StoreManager implements SnapshotManager {
     return compareWithStored(await this.open(), lineage, comparison);
   }
 
-  async hasOtherHistory({ lineage, endpoint }: LogOwner, signal: AbortSignal) {
+  async compareStopped({ lineage, endpoint }: LogOwner, signal: AbortSignal) {
     const comparison = { endpoint, reader: this.#reader, clock: this.#deps.clock, signal };
-    return contradictsStored(await this.open(), lineage, comparison);
+    return compareWithoutQuorum(await this.open(), lineage, comparison);
   }
 
   /** The latest snapshot that was taken before a disruptive change. */

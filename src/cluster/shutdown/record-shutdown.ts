@@ -2,13 +2,14 @@ import type { NodeEffects } from '../../../machines/effects.ts';
 import { shutdownRecordOf } from '../../../machines/lifecycle/clean-shutdown.ts';
 import type { StopReport } from '../../../machines/shutdown/facts.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { stoppedLogSource } from '../backup/change-log/log-source.ts';
 import { requireBackupStore } from '../backup/require-backup-store.ts';
 import type { NodeResources } from '../shared/resources.ts';
-import { acknowledgedRevisionOf, anyMemberServes } from './finish-backup.ts';
-import type { HasShutdownHost, ShutdownHost } from './host.ts';
+import { acknowledgedRevisionOf, anyMemberServes, type FinishingHost } from './finish-backup.ts';
+import type { ShutdownHost } from './host.ts';
 
 type Effect<Name extends keyof NodeEffects> = (
-  resources: Pick<NodeResources<HasShutdownHost>, 'host' | 'etcd' | 'endpoints'>,
+  resources: Pick<NodeResources<FinishingHost>, 'host' | 'etcd' | 'endpoints'>,
   request: NodeEffects[Name]['input'],
   signal: AbortSignal,
 ) => Promise<NodeEffects[Name]['output']>;
@@ -58,6 +59,12 @@ export const recordShutdown: Effect<'recordShutdown'> = async (resources, { line
   if (record === null) return { revision: null };
   const stored = await host.readBackupEnd(store, lineage, { signal });
   if (stored?.revision !== record.revision || !stored.isRestorable) return { revision: null };
+  // S35: after a revert, the backup can end at the same revision with other writes.
+  const data = await host.readStoppedData();
+  const owner = { lineage, endpoint: stoppedLogSource(data, host.history) };
+  const verdict = await requireBackupStore(resources.host).compareStopped(owner, signal);
+  const isUnconfirmed = verdict === 'unknown' && data.revision === record.revision;
+  if (verdict === 'different' || isUnconfirmed) return { revision: null };
   await log.addRecord(latest.number, record);
   return { revision: record.revision };
 };

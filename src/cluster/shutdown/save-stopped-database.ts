@@ -61,6 +61,7 @@ export async function saveStoppedDatabase(
     },
     // Compare only with this snapshot. A later one from another member does not mean a rollback.
     past: { newest, isInDoubt: false, changes: { upTo: 0, differ } },
+    run: base.run,
     signal,
     wallTime: () => clock.wallTime(),
     ...environment,

@@ -6,6 +6,7 @@ import type { WatchedEvent, WatchResponse } from '../../../adapters/etcd/client/
 /** What a change log is read from: a running etcd, or the database of one that has stopped. */
 export interface LogSource
   extends Pick<EtcdEndpoint, 'watch' | 'grantedTime' | 'snapshot' | 'usersMark'> {
+  readonly isStopped?: true;
   status(
     options?: Parameters<EtcdEndpoint['status']>[0],
   ): Promise<Pick<MemberStatus, 'revision' | 'raftAppliedIndex' | 'version'>>;
@@ -42,6 +43,7 @@ export function stoppedLogSource(
     yield { revision, events, isPartial: false };
   }
   return {
+    isStopped: true,
     // No version's watch bugs apply, because `eventsFrom` checks the compaction itself.
     status: async () => ({ revision, raftAppliedIndex: appliedIndex, version: '' }),
     watch: async ({ from, signal }) => responses(from, signal),

@@ -1,5 +1,6 @@
 import { digestAt, lastRevisionOfRange } from '../../../../machines/backup/digests.ts';
 import { latestHistory, snapshotsByLineage } from '../../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import { CompactedError } from '../../../adapters/etcd/client/etcd-error.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import type { Clock } from '../../../base/clock/clock.ts';
@@ -9,18 +10,20 @@ import { buildChangeLog } from '../change-log/segments/change-log-layout.ts';
 import { eventLine } from '../change-log/segments/event-lines.ts';
 import { listLatestChangeLogs } from '../change-log/segments/list-change-logs.ts';
 import { RunningHash } from '../change-log/segments/running-hash.ts';
+import type { SegmentSource } from '../change-log/unpacked-size.ts';
 import type { StoreView } from '../open-snapshots.ts';
 import type { DigestReader } from './digest-reader.ts';
 import { continuesRun } from './etcd-run.ts';
 import type { KeyChanges, KeyDigests } from './key-digests.ts';
-import { readHistoryEnd, type StoredEnd } from './stored-end.ts';
-import { storedDigestAt } from './stored-proofs.ts';
+import { storedDigestAt } from './proof-reader.ts';
+import { nullIfDamaged, readHistoryEnd, type StoredEnd } from './stored-end.ts';
+import { proofOfSnapshot } from './stored-proofs.ts';
 
 const rereadTimeoutMs = 300_000;
 
 /**
  * Whether etcd has the stored history.
- * - `unknown`: etcd has compacted the revision to compare, or the backup's end is unreadable.
+ * - `unknown`: etcd has compacted the revision to compare, or its stored digest is unavailable.
  * - `undigested`: the backup has no digest, and its last changes show no difference.
  */
 export type HistoryVerdict = 'same' | 'different' | 'unknown' | 'undigested';
@@ -46,29 +49,41 @@ export async function compareWithStored(
   return (await compareWithEnd(end, comparison)).verdict;
 }
 
-/**
- * Tells whether a member has other keys than its lineage stored. This needs no quorum: a member
- * that is behind the backup may only be lagging, so it is compared at its own revision. Returns
- * null if no digest is stored there.
- */
-export async function contradictsStored(
+/** A member that is behind the backup may only be lagging, so it is compared at its revision. */
+export async function compareWithoutQuorum(
   view: StoreView,
   lineage: string,
   comparison: Comparison,
-): Promise<boolean | null> {
+): Promise<HistoryVerdict> {
   const { endpoint, reader, signal } = comparison;
-  const { end, records, logs, source } = await readLineage(view, lineage, signal);
-  if (!end?.verified.digest) return null;
-  if (continuesRun(reader.runOf(endpoint), end.run)) return false;
+  const { end, records, source } = await readLineage(view, lineage, signal);
+  if (end === null) return 'unknown';
+  if (continuesRun(reader.runOf(endpoint), end.run)) return 'same';
+  if (end.verified.digest === null) return 'undigested';
   const { revision } = await endpoint.status({ signal });
-  if (revision >= end.point.revision)
-    return (await compareWithEnd(end, comparison)).verdict === 'different';
-  const base = records.find((record) => record.revision < revision && logs.has(record.id));
-  const log = base && buildChangeLog(base, logs.get(base.id) ?? [], view.keys);
-  const stored = log && (await storedDigestAt(log, log, revision, source));
-  if (!stored) return null;
+  if (revision >= Math.max(end.point.revision, end.ahead ? lastRevisionOfRange(end.ahead) : 0))
+    return (await compareWithEnd(end, comparison)).verdict;
+  const stored = await findDigest(records, revision, source).catch(nullIfDamaged);
+  if (stored === null) return 'unknown';
   const keys = await reader.read(endpoint, { from: revision, upTo: revision, signal });
-  return stored !== (keys.at(revision) ?? stored);
+  const own = keys.at(revision);
+  if (own === null) return 'unknown';
+  return own === stored ? 'same' : 'different';
+}
+
+async function findDigest(
+  newestFirst: readonly SnapshotRecord[],
+  revision: number,
+  source: SegmentSource,
+): Promise<string | null> {
+  const earlier = newestFirst.filter((record) => record.revision <= revision);
+  const proof = earlier[0] && proofOfSnapshot(earlier[0], source.keys);
+  const digest = proof && digestAt(proof, revision);
+  if (digest) return digest;
+  const logs = await listLatestChangeLogs(source.objects, earlier, source);
+  const base = earlier.find(({ id }) => logs.has(id));
+  const log = base && buildChangeLog(base, logs.get(base.id) ?? [], source.keys);
+  return log ? storedDigestAt(log, log, revision, source) : null;
 }
 
 async function readLineage({ catalogue, keys }: StoreView, lineage: string, signal: AbortSignal) {
@@ -76,7 +91,7 @@ async function readLineage({ catalogue, keys }: StoreView, lineage: string, sign
   const snapshots = snapshotsByLineage((await catalogue.list({ signal })).entries).get(lineage);
   const records = latestHistory(snapshots ?? []).map(({ record }) => record);
   const logs = await listLatestChangeLogs(source.objects, records, { signal });
-  return { end: await readHistoryEnd(records, logs, source), records, logs, source };
+  return { end: await readHistoryEnd(records, logs, source), records, source };
 }
 
 /**

@@ -62,7 +62,8 @@ export class DigestReader {
       signal.throwIfAborted();
       const known = this.#keptFor(endpoint, wanted);
       if (known !== null) return known;
-      const pauseMs = this.#notBeforeMs - clock.nowMs();
+      // The pause protects a running etcd, and a stop has no time for it.
+      const pauseMs = endpoint.isStopped ? 0 : this.#notBeforeMs - clock.nowMs();
       if (this.#reading !== null) await untilAborted(this.#reading, signal);
       else if (pauseMs >= 1) await pause(pauseMs, clock, signal);
       else break;
@@ -81,6 +82,11 @@ export class DigestReader {
   keep(run: EtcdRun | null, keys: KeyDigests, readFrom: number): void {
     const compactedTo = keys.first > readFrom ? keys.first : 0;
     if (run !== null) this.#kept = { runId: run.id, keys, compactedTo };
+  }
+
+  /** Waits for the read that is under way, however it ends. */
+  async untilIdle(signal: AbortSignal): Promise<void> {
+    if (this.#reading !== null) await untilAborted(this.#reading, signal);
   }
 
   /** Cancels the read that is under way. */

@@ -2,8 +2,8 @@ import type { Segment } from '../../../../machines/backup/change-log-segments.ts
 import {
   type DigestRange,
   digestAt,
-  isDoubtful,
   lastRevisionOfRange,
+  mayBeOtherHistory,
   type Proof,
 } from '../../../../machines/backup/digests.ts';
 import type { ChangeRange, RestorePlan } from '../../../../machines/backup/planner/types.ts';
@@ -90,7 +90,7 @@ async function searchPart(
   proof: Proof,
   { plan, proofs }: { readonly plan: RestorePlan; readonly proofs: ProofReader },
 ): Promise<Search> {
-  let found = { newest: newestIn(proof, part), isDoubtful: isDoubtful(proof) };
+  let found = { newest: newestIn(proof, part), isDoubtful: mayBeOtherHistory(proof) };
   if (found.newest?.revision === part.last) return found;
   try {
     for await (const added of proofs.addedFor(part.range, part.segment)) {

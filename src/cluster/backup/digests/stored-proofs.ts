@@ -1,10 +1,11 @@
-import type { JoinedChain, Segment } from '../../../../machines/backup/change-log-segments.ts';
+import type { Segment } from '../../../../machines/backup/change-log-segments.ts';
 import type { CoverageRecord } from '../../../../machines/backup/coverage-records.ts';
-import { digestAt, type Proof } from '../../../../machines/backup/digests.ts';
+import type { Proof } from '../../../../machines/backup/digests.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
-import { corruptError, snapshotKeyError } from '../../../base/errors/format-errors.ts';
+import { corruptError } from '../../../base/errors/format-errors.ts';
 import {
   coverageRecordKey,
+  keyOfSnapshot,
   type StoredChangeLog,
 } from '../change-log/segments/change-log-layout.ts';
 import { readOriginalOrCopy } from '../change-log/segments/merged-copies.ts';
@@ -16,7 +17,7 @@ import { openProof } from './sealed-proof.ts';
 /** Enough for three million revisions, which is more than a change log has. */
 const maxRecordBytes = 64 * 2 ** 20;
 
-type Log = Pick<StoredChangeLog, 'start' | 'key' | 'coverage'>;
+type Log = Pick<StoredChangeLog, 'start' | 'key'>;
 
 /** Returns null for a snapshot of an earlier release. Throws if the proof cannot be opened. */
 export function proofOfSnapshot(
@@ -24,11 +25,7 @@ export function proofOfSnapshot(
   keys: readonly SnapshotKey[],
 ): Proof | null {
   if (digests === undefined) return null;
-  const key = keys.find((candidate) => candidate.id === encryptionKeyId) ?? null;
-  if (key !== null || encryptionKeyId === null) return openProof(digests, id, key);
-  throw snapshotKeyError(
-    `Snapshot ${id} is encrypted with key ${encryptionKeyId}, which was not provided.`,
-  );
+  return openProof(digests, id, keyOfSnapshot({ id, encryptionKeyId }, keys));
 }
 
 /** Downloads a segment for its header and footer. */
@@ -55,27 +52,4 @@ export async function readVerifiedRecord(
     if (sealed.length > maxRecordBytes) throw corruptError(`${name} is too large`);
   }
   return openProof(sealed, name, key);
-}
-
-/** Returns etcd's digest at a revision in a chain's segments, or null if none is stored. */
-export async function storedDigestAt(
-  log: Log,
-  { segments }: Pick<JoinedChain, 'segments'>,
-  revision: number,
-  source: SegmentSource,
-): Promise<string | null> {
-  const later = segments.filter(({ last }) => last >= revision);
-  const [segment] = later;
-  if (segment === undefined || segment.first > revision) return null;
-  const { proof } = await readSegmentEnds(segment, source);
-  if (proof === undefined) return null;
-  const digest = digestAt(proof, revision);
-  if (digest !== null) return digest;
-  const marks = new Map(later.map(({ last, after }) => [last, after]));
-  for (const record of log.coverage) {
-    if (record.kind !== 'verified' || marks.get(record.revision) !== record.mark) continue;
-    const added = digestAt(await readVerifiedRecord(log, record, source), revision);
-    if (added !== null) return added;
-  }
-  return null;
 }

@@ -1,6 +1,6 @@
 import type { ChainPoint } from '../../../../machines/backup/change-log-segments.ts';
 import { isBackupDamage } from '../../../../machines/backup/defects.ts';
-import { isDoubtful } from '../../../../machines/backup/digests.ts';
+import { mayBeOtherHistory } from '../../../../machines/backup/digests.ts';
 import { doubtfulEnds } from '../../../../machines/backup/planner/doubts.ts';
 import type { Probe, ProbeResult } from '../../../../machines/backup/planner/types.ts';
 import { isMissingError } from '../../../adapters/object-stores/store-error.ts';
@@ -10,7 +10,8 @@ import type { StoredChangeLog } from '../change-log/segments/change-log-layout.t
 import { hashBefore, readSegment } from '../change-log/segments/read-segment.ts';
 import { RunningHash } from '../change-log/segments/running-hash.ts';
 import type { SegmentSource } from '../change-log/unpacked-size.ts';
-import { readSegmentEnds, storedDigestAt } from '../digests/stored-proofs.ts';
+import { storedDigestAt } from '../digests/proof-reader.ts';
+import { readSegmentEnds } from '../digests/stored-proofs.ts';
 
 /** Reads a digest or a running hash for the restore planner. Backup store errors are passed on. */
 export async function readProbe(
@@ -44,7 +45,8 @@ export async function readClearedPoints(
     );
     if (ends === 'lost' || ends.proof === undefined) continue;
     const { since } = ends.proof;
-    if (!isDoubtful(ends.proof)) points.push({ revision: segment.last, mark: segment.after });
+    if (!mayBeOtherHistory(ends.proof))
+      points.push({ revision: segment.last, mark: segment.after });
     else if (since) points.push(new RunningHash({ ...since, digest: since.hash }).point);
   }
   return points;

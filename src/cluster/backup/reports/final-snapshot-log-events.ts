@@ -97,6 +97,10 @@ function finishLogEvent({ event, snapshot: { context } }: Step): LogEvent | null
 /** `known` is the last revision that this node has seen in the backup store, or 0. */
 function describeUnstored(finished: FinishedBackup, known: number): string {
   const { possibleRevision: to, storedRevision, problem } = finished;
+  if (finished.isUnconfirmed) {
+    const doubt = `this node cannot confirm that the backup has its writes, up to revision ${to}`;
+    return `${doubt}. They are still in its data. ${problem}`;
+  }
   const from = (storedRevision ?? known) + 1;
   if (from > to)
     return `the backup had all writes up to revision ${to}, but cannot be checked now. ${problem}`;

@@ -17,14 +17,6 @@ export type SourceStatus = Pick<
 > &
   Partial<Pick<MemberStatus, 'clusterId'>>;
 
-export interface HashKv {
-  /** The revision that the hash covers. */
-  readonly revision: number;
-  /** The revision of the last compaction; -1 when there was none. */
-  readonly compactRevision: number;
-  readonly hash: number;
-}
-
 export interface SourceStream {
   readonly totalBytes: number;
   /** Throws if the stream is truncated. Ends when the signal passed to `stream` aborts. */

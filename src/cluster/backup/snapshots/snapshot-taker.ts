@@ -7,7 +7,7 @@ import type { Clock } from '../../../base/clock/clock.ts';
 import type { SnapshotConfig } from '../../../base/config/node-config.ts';
 import type { ContinuousBackup } from '../change-log/continuous-backup.ts';
 import { findLogToContinue } from '../change-log/find-log-to-continue.ts';
-import { compareWithStored } from '../digests/compare-history.ts';
+import type { HistoryVerdict } from '../digests/compare-history.ts';
 import type { DigestReader } from '../digests/digest-reader.ts';
 import type { KeyDigests } from '../digests/key-digests.ts';
 import { refuseDroppedEncryption } from '../encryption-guard.ts';
@@ -27,6 +27,7 @@ interface TakerDeps extends Pick<TakeRequest, 'environment'> {
   readonly memory: StoreMemory;
   readonly changes: ContinuousBackup;
   readonly reader: DigestReader;
+  readonly compare: (request: SnapshotRequest, signal: AbortSignal) => Promise<HistoryVerdict>;
   readonly onTaken: (record: SnapshotRecord) => Promise<void>;
   readonly onProblem: (message: string) => void;
 }
@@ -51,6 +52,10 @@ export class SnapshotTaker {
 
   async take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot> {
     await this.#cleanedUp;
+    // At a stop, the change log has the writes. A second stream would slow down its verification.
+    const { changes, reader } = this.#deps;
+    if (request.trigger === 'interval' && !request.startsLog && changes.followedId !== null)
+      await reader.untilIdle(signal);
     const taking = this.#take(request, signal);
     const onCancelled = () => {
       this.#cleanedUp = Promise.allSettled([this.#cleanedUp, taking]);
@@ -120,11 +125,9 @@ export class SnapshotTaker {
   }
 
   /** S35: after a revert, etcd can be at the newest snapshot's position with other keys. */
-  async #hasStoredKeys({ lineage, endpoint }: SnapshotRequest, signal: AbortSignal) {
-    const { open, reader, clock } = this.#deps;
-    const comparison = { endpoint, reader, clock, signal };
+  async #hasStoredKeys(request: SnapshotRequest, signal: AbortSignal) {
     // The snapshot makes up for a failure, or reports its cause.
-    const verdict = await compareWithStored(await open(), lineage, comparison).catch(() => null);
+    const verdict = await this.#deps.compare(request, signal).catch(() => null);
     return verdict === 'same';
   }
 }

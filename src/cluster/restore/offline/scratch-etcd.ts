@@ -6,10 +6,8 @@ import { Connection } from '../../../adapters/etcd/client/connection.ts';
 import { integerFromWire, statusFromWire } from '../../../adapters/etcd/client/decode.ts';
 import type { StatusResponse } from '../../../adapters/etcd/client/endpoint.ts';
 import { isEtcdAuthError, toEtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
-import { readHashKv } from '../../../adapters/etcd/client/hash-kv.ts';
 import { hasSymptom } from '../../../adapters/etcd/client/symptoms.ts';
 import { textOf } from '../../../base/errors/e2d-error.ts';
-import type { HashKv } from '../../backup/snapshots/snapshot-source.ts';
 import { type ScratchOptions, ScratchProcess, sockets } from './scratch-process.ts';
 import { ScratchUser } from './scratch-user.ts';
 import { type RestoreRequest, snapshotTool } from './snapshot-tool.ts';
@@ -30,12 +28,7 @@ export interface ScratchEtcd {
   readonly writeToken: string;
   /** Waits briefly, and throws the reason if etcd has exited. Call it after a failed request. */
   throwIfExiting(): Promise<void>;
-  /** Rejects if the revision is compacted or in the future. */
-  hashKv(revision: number): Promise<HashKv>;
-  /**
-   * Compacts to a revision, unless that is already done. Compact to the same revision as another
-   * etcd to make their hashes comparable.
-   */
+  /** Compacts to a revision, unless that is already done. */
   compact(revision: number): Promise<void>;
   /**
    * Counts the keys at `revision`. Returns null for etcd before 3.5 with authentication enabled.
@@ -155,7 +148,7 @@ export async function startScratchEtcd(startOptions: StartOptions): Promise<Scra
       throwIfExiting: () => etcdProcess.throwIfExiting(),
       stop,
       end: stopGracefully,
-      ...createReadMethods(etcdProcess, { url, user, connection, options, revision }),
+      ...createReadMethods(etcdProcess, { connection, options, revision }),
     };
   } catch (error) {
     await stop();
@@ -214,14 +207,13 @@ async function authRevisionOf(
   }
 }
 
-interface ReadContext extends Pick<ScratchEtcd, 'url' | 'connection' | 'revision'> {
-  readonly user: ScratchUser;
+interface ReadContext extends Pick<ScratchEtcd, 'connection' | 'revision'> {
   readonly options: ScratchOptions;
 }
 
 function createReadMethods(
   etcdProcess: ScratchProcess,
-  { url, user, connection, options, revision }: ReadContext,
+  { connection, options, revision }: ReadContext,
 ) {
   const bounds = { signal: options.signal, timeoutMs: readTimeoutMs };
   const read = async <T>(pending: Promise<T>): Promise<T> => {
@@ -233,8 +225,6 @@ function createReadMethods(
     }
   };
   return {
-    hashKv: (at: number) =>
-      read(readHashKv(url, undefined, { ...bounds, revision: at, token: user.token })),
     async compact(revision: number) {
       const request = { revision, physical: true };
       const compacted = connection.quorum(

@@ -1,4 +1,4 @@
-import { isDoubtful } from '../../../../machines/backup/digests.ts';
+import { mayBeOtherHistory } from '../../../../machines/backup/digests.ts';
 import type { SimulatedStore } from '../store/simulated-store.ts';
 
 /**
@@ -7,7 +7,7 @@ import type { SimulatedStore } from '../store/simulated-store.ts';
  */
 export function unprovedSegments({ segments, objects }: SimulatedStore): ReadonlySet<string> {
   const marked = new Set(
-    segments.filter(([, { proof }]) => proof && isDoubtful(proof)).map(([key]) => key),
+    segments.filter(([, { proof }]) => proof && mayBeOtherHistory(proof)).map(([key]) => key),
   );
   const proofs = [...objects]
     .filter(([key, { kind }]) =>

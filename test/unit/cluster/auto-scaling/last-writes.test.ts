@@ -14,7 +14,7 @@ function stoppedAt(revision: number, { hasHandedOver = false } = {}) {
   const host = {
     readIdentity: async () => identity('a', { lineage }),
     inspectData: async () => ({ data: { kind: 'readable' } }),
-    snapshots: { storeChanges: async () => null, hasOtherHistory: async () => false },
+    snapshots: { storeChanges: async () => null, compareStopped: async () => 'same' },
     shutdown: {
       readBackupEnd,
       readStoppedData: async () => ({ revision, loggedRevision: revision, memberIds: ['ma'] }),

@@ -28,6 +28,7 @@ test.each([
     'warn',
     /revisions 96 to 99.*route/,
   ],
+  [{ ...finished, storedRevision: null, isUnconfirmed: true }, 'warn', /cannot confirm/],
   [{ ...finished, possibleRevision: 100 }, 'warn', /revision 100.*killed/],
 ])('S30: the log says which revisions are not stored: %j', (output, level, message) => {
   const { events, snapshot } = stoppedForRollback().done('finishBackup', output);

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { longestFinishMs } from '../../../../src/cluster/shutdown/finish-backup.ts';
 import { changeLogWritersIn } from '../../../../src/tools/simulation/change-faults.ts';
 import { storedUpTo } from '../../../../src/tools/simulation/checkers/backup-lifetime.ts';
 import { canRestore } from '../../../../src/tools/simulation/checkers/liveness.ts';
@@ -66,16 +65,39 @@ test('a read that etcd interrupts is repeated, and verifies what was stored mean
   expect(await loseDisks()).toEqual({ job: 'done', later: '1' });
 });
 
-test('a planned stop during the read stores every write', async () => {
-  const { run, reboot, put, strike, until, status } = await slowWorld();
+test.each([
+  ['finishes the read', 10_000, 55_000],
+  ['reads the database if etcd stops first', 0, 125_000],
+])('a planned stop %s, and verifies every write', async (_, readMs, stopMs) => {
+  const { run, reboot, put, strike, status } = await slowWorld();
   await reboot();
+  await run.pass(readMs);
   await put({ later: '1' }, 100);
   strike('operator-stop');
-  // The stop also tries to verify the stopped database, until its deadline.
-  await run.pass(longestFinishMs);
-  await until(() => status() === null);
+  await run.pass(stopMs);
+  expect(status()).toBeNull();
+  const store = storeOf(run.world);
   const { clusterId = '', revision } = run.world.acknowledged.at(-1) ?? {};
-  expect(storedUpTo(storeOf(run.world), clusterId)).toBe(Number(revision));
+  expect(storedUpTo(store, clusterId)).toBe(Number(revision));
+  expect([...store.objects.keys()]).toContainEqual(expect.stringMatching(/shutdown.*record/));
+});
+
+test('a stop of three machines just after a revert stores the writes since', async () => {
+  const { run, put, strike, copyMachines, until, loseDisks } = await historyWorld({ size: 3 });
+  const { machines } = run.world;
+  const revert = copyMachines();
+  await put({ price: 'old', undone: '1', lost: '1' });
+  const endOutage = strike('store-down');
+  await revert();
+  await put({ price: 'new' });
+  run.world.scanMs = 20_000;
+  const starts = machines.map((machine) => machine.stopService(false));
+  endOutage();
+  await until(() => machines.every(({ e2dProcess }) => e2dProcess === null));
+  expect(storeOf(run.world).snapshots.map(({ record }) => record.ordinal)).toContain(1);
+  run.world.scanMs = 0;
+  for (const start of starts) start();
+  expect(await loseDisks()).toEqual({ price: 'new' });
 });
 
 test('changes that the read shows to be of another history are not replayed', async () => {

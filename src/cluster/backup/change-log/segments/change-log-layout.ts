@@ -63,6 +63,18 @@ export async function listChangeLog(
   return buildChangeLog(record, await objects.list(directory, { signal }), keys);
 }
 
+/** Returns null for an unencrypted snapshot. Throws `E2D_SNAPSHOT_KEY` if its key is missing. */
+export function keyOfSnapshot(
+  { id, encryptionKeyId }: Pick<SnapshotRecord, 'id' | 'encryptionKeyId'>,
+  keys: readonly SnapshotKey[],
+): SnapshotKey | null {
+  const key = keys.find((candidate) => candidate.id === encryptionKeyId) ?? null;
+  if (key !== null || encryptionKeyId === null) return key;
+  throw snapshotKeyError(
+    `Snapshot ${id} is encrypted with key ${encryptionKeyId}, which was not provided.`,
+  );
+}
+
 /**
  * Joins a snapshot's listed segments into a change log, using only their names. Throws
  * `E2D_SNAPSHOT_KEY` if the snapshot is encrypted and its key is not in `keys`.
@@ -77,12 +89,7 @@ export function buildChangeLog(
   found: readonly StoredObject[],
   keys: readonly SnapshotKey[],
 ): StoredChangeLog {
-  const key = keys.find((one) => one.id === encryptionKeyId) ?? null;
-  if (key === null && encryptionKeyId !== null) {
-    throw snapshotKeyError(
-      `Snapshot ${id} is encrypted with key ${encryptionKeyId}, which was not provided.`,
-    );
-  }
+  const key = keyOfSnapshot({ id, encryptionKeyId }, keys);
   const start = { lineage, snapshotId: id, revision };
   const directory = changeLogDirectoryOf(start);
   const listed: Segment[] = [];

@@ -6,6 +6,7 @@ import { expect, onTestFinished } from 'vitest';
 import type { StoredRevision } from '../../../../../machines/backup/change-log-segments.ts';
 import type { EtcdBinaries } from '../../../../../src/adapters/etcd/binaries/etcd-binaries.ts';
 import type { KeyspaceHash } from '../../../../../src/adapters/etcd/client/endpoint.ts';
+import { readHashKv } from '../../../../../src/adapters/etcd/client/hash-kv.ts';
 import type { ReplayRequest } from '../../../../../src/cluster/restore/offline/replay.ts';
 import { replayChanges } from '../../../../../src/cluster/restore/offline/replay-changes.ts';
 import { makeScratchDirectory } from '../../../../../src/cluster/restore/offline/scratch-directory.ts';
@@ -88,11 +89,15 @@ export async function liveHistory(method: Method, options: LiveOptions) {
     expect(await replay(changes, more)).toBe(revision);
     return serve(async (etcd) => {
       if (compactRevision > 0) await etcd.compact(compactRevision);
-      return etcd.hashKv(revision);
+      return hashAt(etcd, revision);
     });
   }
 
   return { history, directory, file, replay, serve, hashLike };
+}
+
+export function hashAt({ url, writeToken: token }: ScratchEtcd, revision: number) {
+  return readHashKv(url, undefined, { revision, token });
 }
 
 export async function enableAuthentication(history: RandomHistory): Promise<void> {

@@ -18,6 +18,7 @@ import {
   deletionOf,
   enableAuthentication,
   grantedSeconds,
+  hashAt,
   liveHistory,
   methods,
   putOf,
@@ -192,7 +193,7 @@ describe('a replay in portions', () => {
     const onProgress = (revision: number) => reached.push(revision);
     const options = { batchBytes: 12 * 2 ** 20, forgetBefore: () => Infinity, onProgress };
     expect(await replay(afterFirstPortion(), options)).toBe(32);
-    expect(await serve((etcd) => etcd.hashKv(32))).toMatchObject({ compactRevision: 26 });
+    expect(await serve((etcd) => hashAt(etcd, 32))).toMatchObject({ compactRevision: 26 });
   });
 
   test('reports a mismatch, although reading a later portion failed first', async () => {

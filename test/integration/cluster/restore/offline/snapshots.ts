@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { EtcdBinaries } from '../../../../../src/adapters/etcd/binaries/etcd-binaries.ts';
 import { parseEtcdVersion } from '../../../../../src/adapters/etcd/binaries/etcd-version.ts';
-import type { HashKv } from '../../../../../src/cluster/backup/snapshots/snapshot-source.ts';
+import type { KeyspaceHash } from '../../../../../src/adapters/etcd/client/endpoint.ts';
 import { processesIn, signal } from '../../../../../src/tools/playground/processes.ts';
 import { startEtcdCluster } from '../../../../support/etcd-launcher.ts';
 
@@ -36,7 +36,7 @@ export const keyCount = 40;
 export class Snapshot {
   readonly dir = mkdtempSync(join(tmpdir(), 'e2d-offline-'));
   readonly file = join(this.dir, 'snapshot.db');
-  hashKv: HashKv = { revision: 0, compactRevision: 0, hash: 0 };
+  hashKv: KeyspaceHash = { revision: 0, compactRevision: 0, hash: 0 };
 
   /** Returns the path of a modified copy. */
   async copy(name: string, alter: (path: string, bytes: number) => Promise<void>): Promise<string> {
@@ -93,7 +93,7 @@ function enableAuth(clientUrl: string): readonly string[] {
   return ['--user=root:secret'];
 }
 
-function hashOf(clientUrl: string, login: readonly string[]): HashKv {
+function hashOf(clientUrl: string, login: readonly string[]): KeyspaceHash {
   const [response] = JSON.parse(etcdctl(clientUrl, [...login, 'endpoint', 'hashkv', '-w', 'json']));
   const { hash, compact_revision: compactRevision, header } = response.HashKV;
   return { revision: header.revision, compactRevision, hash };

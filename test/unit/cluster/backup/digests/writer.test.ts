@@ -5,8 +5,8 @@ import { systemClock } from '../../../../../src/base/clock/clock.ts';
 import { segmentFilesIn } from '../../../../../src/cluster/backup/change-log/segment-files.ts';
 import { listChangeLog } from '../../../../../src/cluster/backup/change-log/segments/change-log-layout.ts';
 import { DigestReader } from '../../../../../src/cluster/backup/digests/digest-reader.ts';
+import { storedDigestAt } from '../../../../../src/cluster/backup/digests/proof-reader.ts';
 import { openProof, sealProof } from '../../../../../src/cluster/backup/digests/sealed-proof.ts';
-import { storedDigestAt } from '../../../../../src/cluster/backup/digests/stored-proofs.ts';
 import { SnapshotKey } from '../../../../../src/cluster/backup/formats/snapshot-key.ts';
 import { Catalogue } from '../../../../../src/cluster/backup/listing/read-catalogue.ts';
 import { StoreManager } from '../../../../../src/cluster/backup/manager.ts';
@@ -173,15 +173,20 @@ test.each([
 });
 
 test.each([
-  ['lags', stored.slice(0, 2), false],
-  ['is ahead', [...stored, 'a=1'], false],
-  ['was reverted, and is behind', reverted.slice(0, 2), true],
-  ['was reverted, and has caught up', reverted, true],
-])('S35: a stopping member that %s is compared with the backup', async (_, writes, isOther) => {
+  ['lags', stored.slice(0, 2), 'same', 0],
+  ['lags at the snapshot', ['start=1'], 'same', 0],
+  ['is behind every digest', [], 'unknown', 0],
+  ['is ahead', [...stored, 'a=1'], 'same', 0],
+  ['has compacted the end', [...reverted, 'a=1'], 'unknown', 5],
+  ['was reverted, and is at the snapshot', ['start=2'], 'different', 0],
+  ['was reverted, and is behind', reverted.slice(0, 2), 'different', 0],
+  ['was reverted, and has caught up', reverted, 'different', 0],
+])('S35: a stopping member that %s is compared', async (_, writes, verdict, compacted) => {
   const etcd = new ScriptedHistory(...writes);
+  etcd.compacted = compacted;
   const { manager } = await writerOf((await backedUp()).objects, etcd, 'second');
   const owner = { lineage: 'oak', endpoint: etcd.endpoint };
-  expect(await manager.hasOtherHistory(owner, signal)).toBe(isOther);
+  expect(await manager.compareStopped(owner, signal)).toBe(verdict);
 });
 
 test('S35: an unverified segment is not stored without its mark', async () => {
@@ -247,6 +252,17 @@ test.each([
   },
 );
 
+test('S36: the snapshot before a stop starts no stream during the read', async () => {
+  const writer = await (await backedUp()).next(stored);
+  await writer.store('a=1');
+  const memberList = vi.spyOn(writer.etcd.endpoint, 'memberList');
+  const taking = writer.take();
+  for (const write of ['a=2', 'a=3', 'a=4']) await writer.store(write);
+  expect([memberList.mock.calls.length, writer.etcd.snapshots]).toEqual([0, 1]);
+  writer.release();
+  expect(await taking).toMatchObject({ kind: 'taken' });
+});
+
 test('S35: a sealed proof reveals nothing, and opens only unchanged and in its place', () => {
   const proof = digestsOf(stored).range(2, 4);
   const sealed = sealProof(proof, 'one', key);
@@ -275,4 +291,8 @@ test('S36: digests are read once at a time, with growing pauses', async () => {
   const read = () => reader.read({ ...endpoint, snapshot }, { from: 4, upTo: 4, signal });
   await Promise.all([read(), read(), read(), read(), vi.advanceTimersByTimeAsync(60_000)]);
   expect(startsMs).toEqual([0, 1_000, 3_000, 6_000]);
+  const stopped = { ...endpoint, snapshot, isStopped: true } as const;
+  const reads = [read(), reader.read(stopped, { from: 4, upTo: 4, signal })];
+  await Promise.all([...reads, vi.advanceTimersByTimeAsync(60_000)]);
+  expect(startsMs.slice(4), 'a stopped database needs no pause').toEqual([60_000, 61_000]);
 });
