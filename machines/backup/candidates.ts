@@ -13,6 +13,8 @@ export interface CandidatesRequest {
   readonly unknown: readonly UnknownSnapshot[];
   /** This cluster's lineage, or null if none of its nodes remembers it. */
   readonly lineage: string | null;
+  /** The cluster's own lineage, if none of its snapshots is listed and `lineage` is its parent. */
+  readonly unlistedLineage?: string | null;
   /** The snapshot that an operator restored this cluster from, if it has taken none since. */
   readonly restoredFrom?: E2dEntry | undefined;
   /** The version of the locally installed etcd, e.g. `3.6.14`. */
@@ -69,8 +71,9 @@ export function candidatesFor(request: CandidatesRequest): Candidates {
   for (const { entry, sentence } of current.outside) passedOver.push({ id: entry.id, sentence });
   const first = usable[0]?.entry;
   const newer = request.unknown.filter((one) => first !== undefined && mayBeNewer(one, first));
+  const ownLineages = [current.lineage, request.unlistedLineage];
   const relevant = newer.filter(
-    ({ lineage }) => lineage === null || request.lineage === null || lineage === current.lineage,
+    ({ lineage }) => lineage === null || request.lineage === null || ownLineages.includes(lineage),
   );
   const unread = relevant.map(({ id, problem }) => ({ id, sentence: problem }));
   const unopened = first === undefined ? [] : possiblyIntactSnapshots(current.order, obstructed);

@@ -12,6 +12,19 @@ const inRefusal = (test: string) => ({
 
 export const copyGuards: readonly Guard[] = [
   {
+    id: 'S1-missing-lineage',
+    rule: 'S1',
+    guard: 'a missing snapshot of a restored cluster blocks the fallback to its parent',
+    prevents: 'An outdated copy of the backup store silently drops all writes since a restore.',
+    file: 'machines/backup/candidates.ts',
+    find: ', request.unlistedLineage',
+    without: '',
+    caughtBy: {
+      file: 'test/unit/tools/simulation/offered-points.test.ts',
+      test: 'lineages missing, an earlier one is only offered',
+    },
+  },
+  {
     id: 'S33-alive-original',
     rule: 'S33',
     guard: 'a lineage does not continue one that has recorded that it is alive',

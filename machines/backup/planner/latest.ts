@@ -46,7 +46,7 @@ export function candidatesOf({ entries, unknown }: Snapshots, requester: Request
   const remembered = lineages.find(inStore) ?? lineages[0];
   const seen = lastSeen !== undefined && inStore(lastSeen.lineage) ? lastSeen.lineage : null;
   const lineage = remembered ?? seen ?? lineageOfNodes(entries, requester.nodes);
-  return candidatesFor({ ...listed, lineage });
+  return candidatesFor({ ...listed, lineage, unlistedLineage: own === lineage ? null : own });
 }
 
 /** Plans the newest stored revision of the requester's cluster. */

@@ -51,6 +51,8 @@ import { type ClusterProbes, StoreWatch } from './store-watch.ts';
 
 /** Spreads out the uploads of clusters that share a schedule and a backup store. */
 const maxJitterMs = 60_000;
+/** A waiting node lists the backup store this often in about a minute. */
+const readsPerRecordCheck = 30;
 
 export interface ManagerDeps extends ClusterProbes, BackupHost, Pick<DigestReaderDeps, 'runOf'> {
   readonly config: SnapshotConfig;
@@ -73,6 +75,7 @@ export class StoreManager implements SnapshotManager {
   /** The store is read every few seconds, so problems of the previous read are not logged again. */
   #loggedProblems: readonly string[] = [];
   #underTestId: string | null = null;
+  #reads = 0;
 
   constructor(deps: ManagerDeps) {
     this.#deps = deps;
@@ -209,7 +212,13 @@ export class StoreManager implements SnapshotManager {
     }
     this.#loggedProblems = problems;
     const requester = await this.seeker(lineages, signal, nodes);
-    const listed = toStoreReading(listing, candidatesIn(listing, snapshots, requester));
+    const found = candidatesIn(listing, snapshots, requester);
+    const [offered] = found.candidates;
+    this.#reads += 1;
+    // S28: `e2d restore` has no cache, so it refuses a record that has become unusable meanwhile.
+    if (offered && this.#reads % readsPerRecordCheck === 0)
+      snapshots.catalogue.invalidateRecord(offered.id);
+    const listed = toStoreReading(listing, found);
     // S28: a gap in the change log does not show in the listing, but `latest` is refused for it.
     const isPlanned = listed.fact !== 'ambiguous' && listing.entries.length > 0;
     const backup = BackupReader.of(snapshots, listing, { signal });

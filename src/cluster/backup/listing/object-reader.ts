@@ -70,6 +70,10 @@ export class ObjectReader<Value> {
     }
   }
 
+  forget(key: string): void {
+    this.#cache.delete(key);
+  }
+
   /** Evicts all cached objects except `keys`, which are still in the backup store. */
   keepOnly(keys: ReadonlySet<string>): void {
     for (const key of this.#cache.keys()) if (!keys.has(key)) this.#cache.delete(key);

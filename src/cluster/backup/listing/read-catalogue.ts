@@ -226,6 +226,11 @@ export class Catalogue {
     this.#cachedListing.forget();
   }
 
+  /** Makes the next listing read a snapshot's record again. */
+  invalidateRecord(id: string): void {
+    this.#records.forget(`${id}/${RECORD_FILE}`);
+  }
+
   /** Reads only the marker, and checks that this is the expected backup store. */
   async mark(bounds: Bounds): Promise<Listing['mark']> {
     return (

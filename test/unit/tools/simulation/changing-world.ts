@@ -14,6 +14,7 @@ type Chosen = Extract<WorldEvent, { readonly kind: 'chosen' }>;
 interface Options extends Partial<WorldWatcher> {
   readonly size?: 1 | 3;
   readonly delayMs?: number;
+  readonly restorePolicy?: SnapshotSettings['restorePolicy'];
 }
 
 const snapshots: SnapshotSettings = {
@@ -28,6 +29,7 @@ const snapshots: SnapshotSettings = {
 export async function continuousBackupWorld({
   size = 1,
   delayMs = 1_000,
+  restorePolicy = 'auto',
   ...watcher
 }: Options = {}) {
   const chosen: Chosen[] = [];
@@ -38,7 +40,7 @@ export async function continuousBackupWorld({
   const run = emptyWorld([state, stored, { happened }, watcher], {
     size,
     onExit: 'stop-etcd',
-    snapshots: { ...snapshots, changes },
+    snapshots: { ...snapshots, restorePolicy, changes },
   });
   for (const machine of run.world.machines) machine.startE2d();
   await run.pass(size === 1 ? 2_000 : 8_000);

@@ -1,0 +1,115 @@
+import { expect, test } from 'vitest';
+import type { RestorePlan } from '../../../../machines/backup/planner/types.ts';
+import { textWithRemedy } from '../../../../src/base/errors/e2d-error.ts';
+import { renderApproval } from '../../../../src/cli/restore/preview.ts';
+import { BrokenChangeLogError } from '../../../../src/cluster/backup/change-log/segments/change-log-errors.ts';
+import { DigestError } from '../../../../src/cluster/backup/digests/digest-error.ts';
+import { sourceRemedies } from '../../../../src/cluster/recovery/plan-recovery.ts';
+import {
+  bestPointFor,
+  laterChangesWarnings,
+} from '../../../../src/cluster/recovery/restore-point.ts';
+import { chooseFromListing } from '../../../../src/cluster/restore/choose-from-listing.ts';
+import { CopySource } from '../../../../src/cluster/restore/copy-source.ts';
+import { RepeatedFailure } from '../../../../src/cluster/restore/repeated-failure.ts';
+import {
+  findRunningOriginal,
+  runningOriginalError,
+} from '../../../../src/cluster/restore/running-original.ts';
+import { ForkedBackup, seeker } from '../../../support/forked-backup.ts';
+import { nodesAt, parentAt, takenOn } from '../../../support/shared-store.ts';
+import { load } from '../../base/config/machine.ts';
+import { degraded } from '../../cli/status-example.ts';
+
+// S37: each restore point in a message has the data that its sentence promises.
+
+const pointPattern = /\d{4}-\S+Z-\d+-[0-9a-f]{6}(?:@[\w-]+)?/g;
+
+/** A snapshot with the state `ab`, whose change log continues to `abcde`. */
+async function backup() {
+  const store = new ForkedBackup();
+  const base = store.snapshotOf('ab', takenOn(['a1']));
+  await store.write(base, 'ab|c|d|e');
+  const statesIn = (text = '') =>
+    Promise.all(
+      (text.match(pointPattern) ?? []).map(async (point) => (await store.restore(point)).state),
+    );
+  return { store, base, statesIn };
+}
+
+test('the point that includes the changes after a snapshot has all of them', async () => {
+  const { store, base, statesIn } = await backup();
+  const alone = await store.restore(base.id);
+  const [warning] = await laterChangesWarnings(alone, await store.reader());
+  expect([alone.state, await statesIn(warning)]).toEqual(['ab', ['abcde']]);
+});
+
+test('the point with the writes after a rollback has all of them', async () => {
+  const { store, base, statesIn } = await backup();
+  await store.write(store.snapshotOf('x', { ordinal: 1 }), 'x|y');
+  const { warnings } = await store.restore(`${base.id}@latest`);
+  expect(await statesIn(warnings.join())).toEqual(['xy']);
+});
+
+test('each lineage to choose from is offered up to its last write', async () => {
+  const { store, statesIn } = await backup();
+  await store.write(store.snapshotOf('x', { lineage: 'elm' }), 'x|y');
+  const question = await store.restore('latest').then(String, textWithRemedy);
+  expect((await statesIn(question)).sort()).toEqual(['abcde', 'xy']);
+});
+
+test('an original is offered its own last write instead of its copy', async () => {
+  const { store, base, statesIn } = await backup();
+  const copy = store.snapshotOf('abx', {
+    ...{ lineage: 'copy', parent: parentAt(base) },
+    ...takenOn(['b1']),
+  });
+  const { entry } = await store.restore(copy.id);
+  const { entries } = (await store.reader()).listing;
+  const running = await findRunningOriginal(entry, entries, {
+    seeker: { lineages: [], nodes: nodesAt(['a1']) },
+    askMember: async () => [{ clusterId: 'of-b1', memberIds: [] }],
+  });
+  expect(await statesIn(textWithRemedy(runningOriginalError(running)))).toEqual(['abcde']);
+
+  const otherClusters = entries.filter(({ id }) => id === base.id);
+  const preview = { report: degraded, entry, position: null, otherClusters, nowMs: 0 };
+  expect((await statesIn(renderApproval(preview))).at(-1)).toBe('abcde');
+});
+
+test('a failed verification offers the writes before it, and all data unverified', async () => {
+  const { store, statesIn } = await backup();
+  const plan = await store.restore('latest');
+  const { remedy } = new DigestError({ plan, what: 'it differs', lastGoodRevision: 3 });
+  expect(await statesIn(remedy)).toEqual(['abc', 'abcde']);
+});
+
+test('a replay that keeps failing offers every write before the failure', async () => {
+  const { store, statesIn } = await backup();
+  const deps = {
+    ...{ backup: await store.reader(), seeker, failure: new RepeatedFailure() },
+    refuseWhileAnswering: async () => undefined,
+    admit: async ({ revision }: RestorePlan) => {
+      if (revision === 5) throw new BrokenChangeLogError('It failed.', { lastGoodRevision: 4 });
+    },
+  };
+  const fail = () => chooseFromListing(null, deps).catch((error) => error);
+  await fail();
+  expect(await statesIn((await fail()).remedy)).toEqual(['abcd']);
+});
+
+test('a recovery and a copy are offered every write before a gap', async () => {
+  const { store, base, statesIn } = await backup();
+  const { signal } = new AbortController();
+  await (await store.objects.open()).objects.remove(store.segmentKey(base, 4), { signal });
+  const best = await bestPointFor(degraded, await store.reader());
+  const [remedy] = sourceRemedies({ sources: [] }, { point: best?.name, commandFor: String });
+  expect(await statesIn(remedy.args.join(' '))).toEqual(['abc']);
+
+  const { restoreFrom } = await load({ flags: { 'restore-from': 's3://replica/e2d' } });
+  const source = new CopySource(restoreFrom, {
+    etcdVersion: async () => seeker.etcdVersion,
+    openStore: async () => store.objects.open(),
+  });
+  expect(await statesIn((await source.read(signal)).point)).toEqual(['abc']);
+});
