@@ -2,6 +2,7 @@ import { type Platform, shell } from './advice/platform.ts';
 import { render } from './advice/render.ts';
 import { option, runOn, type Step, setOptions, type Wording, words } from './advice/wording.ts';
 import { shellWords } from './shell-quote.ts';
+import { argumentsOf, type SuggestedCommand } from './suggested-command.ts';
 
 /** The manual actions that can end a wait. Programs read these names in `e2d status --json`. */
 type Action =
@@ -74,7 +75,11 @@ interface RemedyOptions {
   readonly on?: readonly string[];
 }
 
-export function runCommand(args: readonly string[], { when, on }: RemedyOptions = {}): Remedy {
+export function runCommand(command: SuggestedCommand, options: RemedyOptions = {}): Remedy {
+  return runArguments(argumentsOf(command), options);
+}
+
+function runArguments(args: readonly string[], { when, on }: RemedyOptions = {}): Remedy {
   const instruction = worded(words`${{ action: 'run', args, ...(on && { on }) }}`, when);
   return { kind: 'command', args, ...instruction, ...(on && { on }) };
 }
@@ -113,7 +118,9 @@ export function advise(first: Remedy, ...others: readonly Remedy[]): Advice {
 export function adviceOf(remedies: readonly Remedy[]): Advice {
   const [first, ...others] = remedies;
   const isBare =
-    first?.kind === 'command' && others.length === 0 && first.text === runCommand(first.args).text;
+    first?.kind === 'command' &&
+    others.length === 0 &&
+    first.text === runArguments(first.args).text;
   return { command: isBare ? commandLine(first.args) : textOf(remedies), remedies };
 }
 

@@ -47,7 +47,7 @@ export function pointArgument(point: SuggestedPoint): string {
   }
 }
 
-function argumentsOf(command: SuggestedCommand): readonly string[] {
+export function argumentsOf(command: SuggestedCommand): readonly string[] {
   return command.map((word) => (typeof word === 'object' ? pointArgument(word) : String(word)));
 }
 

@@ -1,5 +1,6 @@
 import { joinWithAnd } from '../join-with-and.ts';
 import { shellQuote, shellWords } from '../shell-quote.ts';
+import { e2dCommand } from '../suggested-command.ts';
 import type { Systemd } from './platform.ts';
 import { type ActionTable, type Step, type Table, type TermTable, words } from './wording.ts';
 
@@ -39,9 +40,9 @@ export const shellTerms: TermTable = {
   'tls-options': () => '--ca-cert, --server-cert, --server-key, --peer-cert and --peer-key',
   'without-tls': () => 'without TLS flags',
   'password-file': () => 'the password file',
-  'resize-command': ({ size }) => `e2d cluster set --size ${size}`,
+  'resize-command': ({ size }) => e2dCommand('cluster', 'set', '--size', size),
   'etcd-flag-command': ({ name, value }) =>
-    `e2d cluster set --etcd ${shellQuote(`${name}=${value}`)}`,
+    e2dCommand('cluster', 'set', '--etcd', `${name}=${value}`),
   'etcdctl-command': ({ args }) => `etcdctl --endpoints "$(e2d endpoints)" ${shellWords(args)}`,
   'service-command': ({ verb }) => `systemctl ${verb} e2d`,
   command: ({ args, on, there }) =>

@@ -1,7 +1,7 @@
 import { sayOn } from '../advice/render.ts';
 import { runOn } from '../advice/wording.ts';
 import type { ErrorInfo, OperatorRestoreRequest } from '../facts.ts';
-import { shellQuote } from '../shell-quote.ts';
+import { quotedCommand } from '../suggested-command.ts';
 import type {
   AgreedSpec,
   ClusterSpec,
@@ -120,7 +120,7 @@ function stepForCommand(
 ): ControlStep {
   const { backup } = command;
   if (command.lineage === null) {
-    const why = sayOn()`the cluster is running, and the restore would discard the writes of lineage ${lineage} since that backup (S2). To confirm, ${runOn('a node', 'restore', backup)}, or "e2d ctl --lineage ${shellQuote(lineage)} restore-backup ${shellQuote(backup)}"`;
+    const why = sayOn()`the cluster is running, and the restore would discard the writes of lineage ${lineage} since that backup (S2). To confirm, ${runOn('a node', 'restore', backup)}, or ${quotedCommand('ctl', '--lineage', lineage, 'restore-backup', backup)}`;
     return { kind: 'refuse', command, why };
   }
   const request = { kind: 'goBack', snapshotId: backup, lineage: command.lineage } as const;

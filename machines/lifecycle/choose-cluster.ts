@@ -117,6 +117,7 @@ export function waitForOwnCluster(
     rule: 'S22',
     reason: say`cluster ${clusterId} is reachable, but this ${machine} was last a member of cluster ${lost.clusterId}. Waiting for that cluster, which has no quorum but still has data on ${names}`,
     remedies: [
+      takeAction('start-members', 'Start the members of that cluster that are down.'),
       runCommand(['recover'], {
         when: 'If its quorum does not return',
         on: peersWithData.map(({ name }) => name),

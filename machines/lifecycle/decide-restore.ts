@@ -240,6 +240,7 @@ function askAboutExternal(facts: LifecycleFacts, situation: string): Decision | 
     rule: 'S2',
     reason: `${situation}. The backup store was written by e2d backup, from a cluster that may still be running`,
     ...advise(
+      takeAction('start-members', 'If that cluster runs or can be started, keep using it.'),
       runCommand(restoreArgs(facts), { when: 'To restore that backup here' }),
       takeAction(
         'change-flags',

@@ -2,7 +2,8 @@ import { clusterSize, setOptions, type Wording, words } from '../advice/wording.
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity } from '../facts.ts';
 import { isLoopbackPeerUrl, isSameAddress } from '../quorum.ts';
-import { shellQuote, shellWords } from '../shell-quote.ts';
+import { shellWords } from '../shell-quote.ts';
+import { quotedCommand } from '../suggested-command.ts';
 import { generatedNodeName } from './admission.ts';
 import { withTlsAfterRestore } from './restored-alone.ts';
 
@@ -189,17 +190,22 @@ function isSame(a: Identity, b: Identity): boolean {
 function refuseOtherRestore({ plan, ...known }: Identity, wanted: Identity): RefusedStart | null {
   const snapshot = plan?.plan.snapshot;
   if (plan?.stage !== 'launched' || snapshot?.isByHand !== true) return null;
-  const flagsOf = ({ name, peerUrl, requiredSize }: Omit<Identity, 'plan'>) =>
-    shellWords(['--name', name, '--peer-addr', peerUrl, '-n', String(requiredSize)]);
+  const flagsOf = ({ name, peerUrl, requiredSize }: Omit<Identity, 'plan'>) => [
+    '--name',
+    name,
+    '--peer-addr',
+    peerUrl,
+    '-n',
+    String(requiredSize),
+  ];
+  const restore = quotedCommand('snapshot', 'restore', snapshot.id, ...flagsOf(wanted));
   return {
     kind: 'refused',
     sentence:
-      `This data was restored for a node with ${flagsOf(known)}, but e2d was started with ` +
-      `${flagsOf(wanted)}.`,
+      `This data was restored for a node with ${shellWords(flagsOf(known))}, but e2d was ` +
+      `started with ${shellWords(flagsOf(wanted))}.`,
     code: 'E2D_IDENTITY_CHANGED',
-    remedy:
-      `Run "e2d snapshot restore ${shellQuote(snapshot.id)} ${flagsOf(wanted)}" with the same ` +
-      'other flags as before.',
+    remedy: `Run ${restore} with the same other flags as before.`,
   };
 }
 

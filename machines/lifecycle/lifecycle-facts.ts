@@ -20,6 +20,7 @@ import { mayBeMember } from '../member-hashes.ts';
 import type { RestoreFrom } from '../node/settings.ts';
 import { isSameScheme } from '../schemes.ts';
 import type { ShutdownCheck } from '../shutdown/facts.ts';
+import { namedPoint, type SuggestedCommand } from '../suggested-command.ts';
 import type { CitedFacts } from './decision.ts';
 import type { Split } from './split.ts';
 
@@ -191,6 +192,6 @@ export function namesOf(peers: readonly Peer[]): string {
 }
 
 /** S28: the arguments that restore the most data. `latest` is refused if writes are missing. */
-export function restoreArgs({ storePoint }: LifecycleFacts): readonly string[] {
-  return ['restore', storePoint?.name ?? 'latest'];
+export function restoreArgs({ storePoint }: LifecycleFacts): SuggestedCommand {
+  return ['restore', storePoint ? namedPoint(storePoint.name) : { kind: 'latest' }];
 }

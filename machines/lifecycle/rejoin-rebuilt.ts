@@ -3,6 +3,7 @@ import { machine, words } from '../advice/wording.ts';
 import type { OwnData } from '../disk-facts.ts';
 import type { ClusterAnswer, Member, ReplacementCluster, Successor } from '../facts.ts';
 import { isLoopbackPeerUrl, memberAt, memberName, quorumOf } from '../quorum.ts';
+import { checkOf } from '../recovery/survivor.ts';
 import { advise, runCommand, takeAction } from '../remedy.ts';
 import { sourcesThatMissedWrites } from './absent-voters.ts';
 import { decideAdmission } from './admission.ts';
@@ -175,6 +176,7 @@ function askWhichOfTwo(facts: LifecycleFacts, answer: ReachableAnswer): Decision
       ? say`It accepts writes on other ${machine}s, so it is either a replacement or a copy`
       : `It lacks the writes made while ${staleSources.map(memberName).join(' and ')} could not ` +
         'be reached';
+  const keepOld = words`To keep the old data instead, ${{ action: 'stop', on: names, withEtcd: true }}, and use "e2d recover --dry-run" to find the old node with the newest data`;
   return {
     kind: 'ask',
     rule: 'S15',
@@ -186,9 +188,11 @@ function askWhichOfTwo(facts: LifecycleFacts, answer: ReachableAnswer): Decision
         'move-data-aside',
         'If that cluster is the one in use, move the directory "member" out of the data directory here. This node then joins when there is a free seat.',
       ),
-      runCommand(['recover', '--source', 'this-node'], {
-        when: words`To keep the old data instead, ${{ action: 'stop', on: names, withEtcd: true }}, and use "e2d recover --dry-run" to find the old node with the newest data. If it is this node`,
-      }),
+      checkOf(facts.data)?.damaged === 'database'
+        ? takeAction('stop-node', keepOld)
+        : runCommand(['recover', '--source', 'this-node'], {
+            when: words`${keepOld}. If it is this node`,
+          }),
     ),
     facts: cite(facts, { clusterKnown: clusterId }),
   };

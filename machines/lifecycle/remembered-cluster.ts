@@ -4,6 +4,7 @@ import { advise, type Remedy, resetNodes, restartWith, runCommand, takeAction } 
 import type { Decision } from './decision.ts';
 import { hasReachedSize } from './identity-at-start.ts';
 import {
+  bootstrapPeers,
   cite,
   type LifecycleFacts,
   lostMemberOf,
@@ -207,13 +208,27 @@ export function askAboutEtcdWithoutGossip(
  * copy that has lost its data therefore finds its original.
  */
 function restoreCopy(facts: LifecycleFacts, unheard: readonly string[]): readonly Remedy[] {
-  const { formerMembers = [] } = facts.identity;
-  const isInBackup = facts.origin?.voters.some(({ id }) =>
-    formerMembers.some((one) => one.id === id),
-  );
+  const { identity, origin, storePoint } = facts;
+  const { formerMembers = [] } = identity;
+  const answering = unheard.map(hostIn);
   const formerHosts = formerMembers.map(({ peerUrl }) => hostIn(peerUrl));
-  if (isInBackup || !unheard.every((url) => formerHosts.includes(hostIn(url)))) return [];
-  return restoreAnyway(facts, 'Only if these nodes ran a copy of that cluster');
+  if (!answering.every((host) => formerHosts.includes(host))) return [];
+  const when = 'Only if these nodes ran a copy of that cluster';
+  const backedUp = origin?.voters.flatMap(({ peerUrls }) => peerUrls) ?? storePoint?.peerUrls;
+  // S33: the backup of a cluster that answers is not restored.
+  const isOfAnswering = backedUp?.some((url) => answering.includes(hostIn(url)));
+  if (isOfAnswering === false) return restoreAnyway(facts, when);
+  // A cluster that was restored on the same machines is no copy.
+  if (formerHosts.includes(hostIn(identity.peerUrl))) return [];
+  if (isOfAnswering === undefined) return restoreAnyway(facts, when);
+  const source = words`set ${option('restore-from')} to this backup store`;
+  const ownStore = words`give them their own ${option('snapshot-backup-url')}`;
+  return [
+    resetNodes({
+      when: words`${when}, make it again: ${source}, and ${ownStore}. After that`,
+      on: [identity, ...bootstrapPeers(facts)].map(({ name }) => name),
+    }),
+  ];
 }
 
 function hostIn(url: string): string {

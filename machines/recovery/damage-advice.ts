@@ -14,6 +14,7 @@ import {
   runCommand,
   takeAction,
 } from '../remedy.ts';
+import { namedPoint, type SuggestedPoint } from '../suggested-command.ts';
 import { rankSources, type Survivor } from './rank-sources.ts';
 import {
   checkOf,
@@ -138,13 +139,18 @@ function bestRecoveryOption(
   // A backup that this node's lineage does not lead to may be another cluster's.
   const point =
     store !== 'unreadable' || storePoint?.peerUrls.includes(identity.peerUrl) ? storePoint : null;
-  const restore = (when?: string) =>
-    host === undefined
-      ? reset(`${when ? `${when}, then to` : 'To'} restore the backup`)
-      : recoverOn(host, when, point ? ['--source', point.name] : []);
+  const restore = (when?: string) => {
+    if (host === undefined) return reset(`${when ? `${when}, then to` : 'To'} restore the backup`);
+    if (point) return recoverOn(host, when, namedPoint(point.name));
+    return store === 'snapshot' ? recoverOn(host, when) : chooseBackupOn(host, when);
+  };
   if (store !== 'unreadable' || point) {
     const reason = 'No usable data is left here, but there is a backup';
-    return { reason, remedy: (when) => [restore(when)] };
+    if (store !== 'inDoubt') return { reason, remedy: (when) => [restore(when)] };
+    // S1: the newest snapshot may still return.
+    const text = 'The newest snapshot cannot be read. Supply its key or its missing files.';
+    const supply = takeAction('repair-backup-store', text);
+    return { reason, remedy: () => [supply, restore('If no newer data can return')] };
   }
   const repair = takeAction('repair-backup-store', 'Make the backup store readable.');
   return {
@@ -171,7 +177,7 @@ function withUnchecked(
   const fix = takeAction('fix-cause', 'Fix the cause of the failed check.');
   const ifLost = 'If that data is permanently unreadable';
   const lastResort = (): readonly Remedy[] => {
-    if (best !== undefined) return [recoverOn(best, ifLost, ['--source', 'this-node'])];
+    if (best !== undefined) return [recoverOn(best, ifLost, 'this-node')];
     if (!unchecked.some(({ isOwn }) => isOwn)) return [];
     if (store === 'none' || store === 'empty')
       return withoutBackup(survivors, reset).remedy(ifLost);
@@ -212,7 +218,7 @@ function withoutBackup(
   if (suspect !== undefined) {
     return {
       reason: `There is no backup. etcd rejects the data on ${suspect.name}, but its database is readable up to revision ${suspect.status?.revision}`,
-      remedy: (when) => [recoverOn(suspect, when, ['--source', 'this-node'])],
+      remedy: (when) => [recoverOn(suspect, when, 'this-node')],
     };
   }
   const repair = takeAction(
@@ -228,12 +234,20 @@ function withoutBackup(
 function recoverOn(
   { name, isOwn }: Pick<Survivor, 'name' | 'isOwn'>,
   when: string | undefined,
-  flags: readonly string[] = [],
+  source?: SuggestedPoint | 'this-node',
 ): Remedy {
-  return runCommand(['recover', ...flags], {
+  return runCommand(source ? ['recover', '--source', source] : ['recover'], {
     ...(when && { when }),
     ...(!isOwn && { on: [name] }),
   });
+}
+
+/** S28: "e2d recover" does not guess which of several backups is the right one. */
+function chooseBackupOn({ name, isOwn }: Node, when = 'To continue'): Remedy {
+  const on = isOwn ? undefined : [name];
+  const recover = { action: 'run', args: ['recover', '--source', 'ID@latest'], on } as const;
+  const text = words`${when}, pick a snapshot from "e2d snapshot list", and ${recover}.`;
+  return takeAction('choose-backup', text, on);
 }
 
 function namesOf(nodes: readonly Pick<Node, 'name'>[]): string {

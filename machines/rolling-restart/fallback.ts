@@ -1,5 +1,5 @@
 import type { ClusterDesiredState } from '../desired-state.ts';
-import { shellWords } from '../shell-quote.ts';
+import { quotedCommand } from '../suggested-command.ts';
 
 /** Requested settings that failed on this node, so that it returned to the previous ones (S27). */
 export interface FailedSettings {
@@ -35,12 +35,12 @@ export function withdrawalAdvice({
   const names = Object.keys({ ...settings.flags, ...wantedSettings.flags });
   const flags = names
     .filter((name) => settings.flags[name] !== wantedSettings.flags[name])
-    .map((name) => shellWords(['--etcd', `${name}=${settings.flags[name] ?? ''}`]));
+    .flatMap((name) => ['--etcd', `${name}=${settings.flags[name] ?? ''}`]);
   const { version = wantedSettings.version } = settings;
   const commands = [
-    ...(version === wantedSettings.version ? [] : [`--etcd-version ${version}`]),
-    ...(flags.length === 0 ? [] : [flags.join(' ')]),
-  ].map((args) => `"e2d cluster set ${args}"`);
+    ...(version === wantedSettings.version ? [] : [['--etcd-version', String(version)]]),
+    ...(flags.length === 0 ? [] : [flags]),
+  ].map((args) => quotedCommand('cluster', 'set', ...args));
   const retry = 'Fix the cause and repeat the request';
   return commands.length === 0
     ? `${retry}.`

@@ -5,11 +5,9 @@ import { dirname, join, relative } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { findUnlistedPages } from '../../.github/site/navigation.ts';
 import { rules } from '../../machines/rules.ts';
-import { createFindings } from '../../src/base/config/raw-values.ts';
-import { readValues } from '../../src/base/config/values.ts';
 import { commands } from '../../src/cli/commands.ts';
-import { findCommand, parseInvocation } from '../../src/cli/run-cli.ts';
 import { renderStatus } from '../../src/cli/status/render.ts';
+import { commandProblems } from '../support/command-problems.ts';
 import { degraded } from '../unit/cli/status-example.ts';
 import { projectDirectory, readFiles, readProjectFile } from './project-files.ts';
 import { proseOf } from './text-checks.ts';
@@ -85,13 +83,7 @@ function problemsOf(call: string): readonly string[] {
   )
     .filter((word) => word !== '...')
     .map((word) => word.replaceAll(/['"]/g, ''));
-  if (words[0]?.startsWith('-') || words[0] === 'help') return [];
-  const command = findCommand(words);
-  if (command === undefined) return [`${call}: there is no such command`];
-  const { flags } = parseInvocation(command, words.slice(command.words.length));
-  const findings = createFindings(flags);
-  readValues([flags.given], findings);
-  return findings.problems.map((problem) => `${call}: ${problem}`);
+  return commandProblems(words).map((problem) => `${call}: ${problem}`);
 }
 
 describe('documents', () => {

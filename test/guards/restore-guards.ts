@@ -311,8 +311,8 @@ export const restoreGuards: readonly Guard[] = [
     guard: 'the advice on damaged data names the point that the restore planner accepts',
     prevents: 'Status suggests a plain "e2d recover", which is refused.',
     file: 'machines/recovery/damage-advice.ts',
-    find: "point ? ['--source', point.name] : []",
-    without: '[]',
+    find: ', namedPoint(point.name)',
+    without: '',
     caughtBy: {
       file: 'test/unit/machines/recovery/damage-advice.test.ts',
       test: 'the change log has a gap',

@@ -1,4 +1,10 @@
-import { machine, option, outsideHelm, runOn, setOptions } from '../../../machines/advice/wording.ts';
+import {
+  machine,
+  option,
+  outsideHelm,
+  runOn,
+  setOptions,
+} from '../../../machines/advice/wording.ts';
 import { adoptionCodes } from './adoption-codes.ts';
 import type { CodeMeaning } from './code-meaning.ts';
 import { controlCodes } from './control-codes.ts';
@@ -335,7 +341,7 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
   E2D_SETTINGS_REFUSED: {
     exit: 1,
     sentence: "etcd does not start with the cluster's desired settings.",
-    remedy: say`${runOn('that node', 'status')} for details, then correct them with "e2d cluster set --etcd".`,
+    remedy: say`${runOn('that node', 'status')} for details, then correct them with "e2d cluster set".`,
   },
   ...snapshotCodes,
   E2D_STATE_DIR: {

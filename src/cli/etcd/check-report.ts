@@ -3,7 +3,7 @@ import {
   compareDataHashes,
   type DataVerdict,
 } from '../../../machines/membership/compare-data-hashes.ts';
-import { shellQuote } from '../../../machines/shell-quote.ts';
+import { quotedCommand } from '../../../machines/suggested-command.ts';
 import { knownOn } from '../../../machines/versions/hazards.ts';
 import {
   type AvoidableBug,
@@ -149,7 +149,7 @@ function describeData({ data, members }: CheckReport): string {
     case 'differing': {
       const difference = `The data on ${joinWithAnd(data.names)} differs from the majority ${at}`;
       return data.copies === undefined
-        ? `${difference}. Run "e2d node replace ${shellQuote(data.names[0] ?? '')}" to replace ` +
+        ? `${difference}. Run ${quotedCommand('node', 'replace', data.names[0] ?? '')} to replace ` +
             'that member.'
         : `${difference}, ${describePossibleCopies(data.copies)}.`;
     }

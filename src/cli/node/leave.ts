@@ -1,5 +1,5 @@
 import type { LeavingMember } from '../../../machines/desired-state.ts';
-import { shellQuote } from '../../../machines/shell-quote.ts';
+import { quotedCommand } from '../../../machines/suggested-command.ts';
 import { systemClock } from '../../base/clock/clock.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
 import { enforcePreflight } from '../../base/preflight/enforce.ts';
@@ -66,7 +66,7 @@ export async function runDeparture(
     const done = isAwaited ? 'has left the cluster' : 'was asked to leave';
     const nextStep = after.mayReturn
       ? 'its node or a standby node will join as a new member'
-      : `to undo this, run "e2d node return ${shellQuote(name)}"`;
+      : `to undo this, run ${quotedCommand('node', 'return', name)}`;
     print(`${name} ${done}; ${nextStep}.`);
     if (isAwaited && plan.remaining < plan.desiredSize) print(describeShortfall(plan));
     return 0;
@@ -115,7 +115,7 @@ function waitForRemoval(plan: CheckedDeparture, call: ClusterCall): Promise<void
         }
       : {
           message: `Stopped waiting. The removal of ${name} continues in the background.`,
-          remedy: `To cancel it, run "e2d node return ${shellQuote(name)}".`,
+          remedy: `To cancel it, run ${quotedCommand('node', 'return', name)}.`,
         },
   });
 }

@@ -1,5 +1,6 @@
 import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
+import { quotedCommand } from '../../../machines/suggested-command.ts';
 import type { KeptFile } from '../../adapters/x509/replaced-keys.ts';
 import { deadline } from '../../base/clock/deadline.ts';
 import { realHostEnvironment } from '../../base/config/host-environment.ts';
@@ -31,7 +32,7 @@ export async function reportKeptKeys(kept: readonly KeptFile[], invocation: Invo
     );
     print(
       'If nodes derive their gossip key from the old CA key, export it with ' +
-        `"e2d gossip-key derive --ca-key ${file}".`,
+        `${quotedCommand('gossip-key', 'derive', '--ca-key', keptAs)}.`,
     );
   }
 }

@@ -1,6 +1,7 @@
 import { chmod, chown, mkdir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, resolve } from 'node:path';
 import { shellQuote } from '../../../machines/shell-quote.ts';
+import { e2dCommand } from '../../../machines/suggested-command.ts';
 import type { Credentials } from '../../adapters/etcd/process/proc.ts';
 import { chooseConfigFile, defaultConfigFile } from '../../base/config/choose-config-file.ts';
 import type { HostEnvironment } from '../../base/config/host-environment.ts';
@@ -171,7 +172,7 @@ export async function writeOptions(
 /** Returns the command that starts e2d with this config file. */
 export function startCommand(file: string, unit: string | null): string {
   return unit === null
-    ? `e2d run --config ${shellQuote(file)}`
+    ? e2dCommand('run', '--config', file)
     : `systemctl start ${shellQuote(basename(unit, '.service'))}`;
 }
 

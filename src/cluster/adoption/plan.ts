@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import type { ClusterId, MemberId } from '../../../machines/facts.ts';
 import { isSameAddress } from '../../../machines/quorum.ts';
-import { shellQuote } from '../../../machines/shell-quote.ts';
+import { quotedCommand } from '../../../machines/suggested-command.ts';
 import { inspectDataDir } from '../../adapters/etcd/data-dir/inspect-data-dir.ts';
 import { flagValue } from '../../adapters/etcd/process/adopt.ts';
 import {
@@ -302,7 +302,7 @@ async function supervisorOf(
   throw refused(
     supervisor.who,
     'Disable it permanently so that it cannot restart etcd, then run ' +
-      `"e2d adopt --data-dir ${shellQuote(dataDir)}". For a static pod, pass its manifest ` +
+      `${quotedCommand('adopt', '--data-dir', dataDir)}. For a static pod, pass its manifest ` +
       'with --manifest.',
   );
 }

@@ -1,4 +1,5 @@
-import { shellQuote, shellWords } from '../../../machines/shell-quote.ts';
+import { shellWords } from '../../../machines/shell-quote.ts';
+import { e2dCommand } from '../../../machines/suggested-command.ts';
 import { expiryOf, formatUtcSeconds } from '../../adapters/x509/expiry.ts';
 import type { Certificate } from '../../adapters/x509/read-certificates.ts';
 import { say } from '../../base/errors/say.ts';
@@ -53,16 +54,33 @@ export function expiringIntermediate(chain: readonly Certificate[]): Certificate
  * could run a rotation, so only renewal is left. It keeps the key, which backups may need (S31).
  */
 function caAdvice({ path, certificates: currentCas, caKeyFile }: ExpiringFile, now: Date): string {
-  const caKey = shellQuote(caKeyFile ?? 'ca.key');
-  const command = `e2d pki renew --ca --ca-cert ${shellQuote(path)} --ca-key ${caKey}`;
+  const caKey = caKeyFile ?? 'ca.key';
+  const command = e2dCommand('pki', 'renew', '--ca', '--ca-cert', path, '--ca-key', caKey);
   const where = caKeyFile === null ? ", where ca.key is the CA's private key" : '';
   const renew = `renew the CA with "${command}"${where}`;
   if (currentCas.every((one) => hasExpired(one, now))) {
     return `${renew}. Then follow docs/runbooks/expired-ca.md`;
   }
-  const init = `e2d pki init --name ${unusedCaName(currentCas)} --ca-cert new.crt --ca-key new.key`;
-  const oldKey = caKeyFile === null ? ' --old-ca-key ca.key' : '';
-  const rotate = `e2d pki rotate --new-ca-cert new.crt --new-ca-key new.key${oldKey}`;
+  const init = e2dCommand(
+    'pki',
+    'init',
+    '--name',
+    unusedCaName(currentCas),
+    '--ca-cert',
+    'new.crt',
+    '--ca-key',
+    'new.key',
+  );
+  const oldKey = caKeyFile === null ? ['--old-ca-key', 'ca.key'] : [];
+  const rotate = e2dCommand(
+    'pki',
+    'rotate',
+    '--new-ca-cert',
+    'new.crt',
+    '--new-ca-key',
+    'new.key',
+    ...oldKey,
+  );
   return (
     `${renew}, and copy it to all nodes and clients. Or create a new CA with "${init}", and ` +
     `rotate to it with "${rotate}"`

@@ -15,7 +15,7 @@ import {
   withLastMember,
 } from '../../../machines/lifecycle/older-copy.ts';
 import { isLoopbackPeerUrl } from '../../../machines/quorum.ts';
-import { shellQuote } from '../../../machines/shell-quote.ts';
+import { quotedCommand } from '../../../machines/suggested-command.ts';
 import { checkWal, walProblem } from '../../adapters/etcd/data-dir/check-wal.ts';
 import { findOlderWal, readDataEnd } from '../../adapters/etcd/data-dir/data-end.ts';
 import { dataFingerprintOf } from '../../adapters/etcd/data-dir/data-fingerprint.ts';
@@ -143,7 +143,7 @@ async function checkPreviousDataDir(
     problem:
       `${location.dataDir} is empty, but the data of the etcd at ${previous.peerUrl} is still in ` +
       `${previous.dataDir}`,
-    remedy: say`${setOptions(option('data-dir', previous.dataDir), { verb: 'start' })}${otherNodeHint}. To discard that data and its cluster, run "e2d reset --data-dir ${shellQuote(previous.dataDir)}". To stay in the cluster without that data, delete ${previous.rememberedIn}`,
+    remedy: say`${setOptions(option('data-dir', previous.dataDir), { verb: 'start' })}${otherNodeHint}. To discard that data and its cluster, run ${quotedCommand('reset', '--data-dir', previous.dataDir)}. To stay in the cluster without that data, delete ${previous.rememberedIn}`,
   });
 }
 

@@ -2,7 +2,7 @@ import type { NodeContext } from '../../../machines/context.ts';
 import { writesAreBlockedForRestore } from '../../../machines/defrag/quota.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { type DataVerdict, isUndecided } from '../../../machines/membership/compare-data-hashes.ts';
-import { shellQuote } from '../../../machines/shell-quote.ts';
+import { quotedCommand } from '../../../machines/suggested-command.ts';
 import { say } from '../../base/errors/say.ts';
 import { describePossibleCopies } from '../membership/compare-members.ts';
 
@@ -48,7 +48,7 @@ function describeVerdict(verdict: DataVerdict): {
       if (copies !== undefined)
         return { whose: `${finding}, ${describePossibleCopies(copies)}`, remedy: manualRemedy };
       const remedy =
-        `Run "e2d node replace ${shellQuote(names[0] ?? '')}" to clear the alarm ` +
+        `Run ${quotedCommand('node', 'replace', names[0] ?? '')} to clear the alarm ` +
         'and have that member rejoin ' +
         "with the majority's data";
       return { whose: finding, remedy };

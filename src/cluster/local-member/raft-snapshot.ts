@@ -1,3 +1,4 @@
+import { quotedCommand } from '../../../machines/suggested-command.ts';
 import {
   entriesBeforeJoin,
   maxEntriesAfterV2,
@@ -77,8 +78,17 @@ async function addEmptyEntries(member: Member, count: number, bounds: CallOption
 function snapshotCountTooHigh(version: string, running: string): E2dError {
   return new E2dError(
     `etcd ${version} needs a new Raft snapshot, but etcd ${running} took none in ` +
-      `${maxEntriesAfterV2} entries, because its --snapshot-count is higher. Run "e2d cluster ` +
-      `set --etcd-version ${running} --etcd snapshot-count=10000 --wait", and upgrade again.`,
+      `${maxEntriesAfterV2} entries, because its --snapshot-count is higher. Run ` +
+      quotedCommand(
+        'cluster',
+        'set',
+        '--etcd-version',
+        running,
+        '--etcd',
+        'snapshot-count=10000',
+        '--wait',
+      ) +
+      ', and upgrade again.',
     { code: 'E2D_ETCD_VERSION' },
   );
 }

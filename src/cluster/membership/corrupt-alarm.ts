@@ -7,7 +7,7 @@ import {
   isSuspect,
 } from '../../../machines/membership/compare-data-hashes.ts';
 import { healthyVoters, leaderStatus, memberName } from '../../../machines/quorum.ts';
-import { shellQuote } from '../../../machines/shell-quote.ts';
+import { quotedCommand } from '../../../machines/suggested-command.ts';
 import type { CallOptions, EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { compareData, type HashingDeps } from './compare-data.ts';
@@ -83,7 +83,7 @@ function refuseCorruptLeader(
   throw refused(
     `${memberName(member)} would rejoin with a copy of the data on the leader, ${name}, which ` +
       'also differs from the majority.',
-    `Replace the leader first: run "e2d node replace ${shellQuote(name)}".`,
+    `Replace the leader first: run ${quotedCommand('node', 'replace', name)}.`,
   );
 }
 
@@ -109,7 +109,7 @@ function dataAgreesError(name: string, members: readonly HashedMember[]): E2dErr
         {
           code: 'E2D_DATA_AGREES',
           remedy:
-            `Run "e2d node replace ${shellQuote(verdict.names[0] ?? '')}" instead. ` +
+            `Run ${quotedCommand('node', 'replace', verdict.names[0] ?? '')} instead. ` +
             'If you are sure that the ' +
             'majority is wrong, add --despite-majority.',
         },

@@ -167,9 +167,10 @@ function recommendedSource(
   throw new RefusalWithRemedies(
     `The most complete data is on ${name}, not on this node.`,
     say`${runOn([name], 'recover')}, or choose another source with --source.`,
-    [[], ['--source', 'this-node']].map((flags) =>
-      runCommand(['recover', ...flags], { on: [name] }),
-    ),
+    [
+      runCommand(['recover'], { on: [name] }),
+      runCommand(['recover', '--source', 'this-node'], { on: [name] }),
+    ],
   );
 }
 
@@ -215,7 +216,7 @@ export function sourceRemedies(
     const when = at === 0 ? first : 'Otherwise';
     return on === null
       ? { kind: 'command', args, text: `${when}, run "${commandFor(source)}".` }
-      : runCommand(args, { when, on: [on] });
+      : runCommand(['recover', '--source', 'this-node'], { when, on: [on] });
   });
 }
 

@@ -7,8 +7,8 @@ import {
   type NodeRecords,
   type ResetDecision,
 } from '../../../machines/lifecycle/reset.ts';
-import { shellQuote } from '../../../machines/shell-quote.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
+import { quotedCommand } from '../../../machines/suggested-command.ts';
 import { isStateLockHeld } from '../../adapters/etcd/data-dir/state-lock.ts';
 import { isEtcdOn } from '../../adapters/etcd/process/adopt.ts';
 import type { Paths } from '../../base/config/paths.ts';
@@ -61,7 +61,7 @@ function refusalOf(
   { name }: Membership,
   { dataDir, stateDir }: ResetNode,
 ): E2dError {
-  const leave = `"e2d node leave ${name === null ? 'NAME' : shellQuote(name)} --wait"`;
+  const leave = quotedCommand('node', 'leave', name ?? 'NAME', '--wait');
   const choices =
     `To remove only this node, run ${leave} on a running member, then reset this node. ` +
     'To discard the whole cluster, ' +

@@ -3,7 +3,7 @@ import type { History } from '../../../machines/backup/histories.ts';
 import { revisions } from '../../../machines/backup/planner/refusals.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import { type E2dEntry, takenAtMs } from '../../../machines/backup/snapshot-order.ts';
-import { shellQuote } from '../../../machines/shell-quote.ts';
+import { quotedCommand } from '../../../machines/suggested-command.ts';
 import { isMarkedForDeletion } from '../../adapters/kubernetes/object-summary.ts';
 import { namespaceKey, parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
@@ -192,8 +192,9 @@ function requireReadable(
     // A namespace always has a finalizer, so its last version is always marked, and empty.
     const remedy =
       parseObjectKey(key, root)?.resource === 'namespaces'
-        ? `Run "e2d snapshot log --since 24h --key ${shellQuote(printableKey(key))}". Deleting a namespace ` +
-          'writes it several times. Pass --at with the revision before the first of those writes.'
+        ? `Run ${quotedCommand('snapshot', 'log', '--since', '24h', '--key', printableKey(key))}. ` +
+          'Deleting a namespace writes it several times. Pass --at with the revision before ' +
+          'the first of those writes.'
         : `If the object had no finalizers, pass --at ${nameOfValues(found, context)}. Otherwise, find the ` +
           'write that began the deletion with "e2d snapshot log", and pass the revision before it.';
     throw unknownStartError(

@@ -3,7 +3,7 @@ import type { Gap } from '../../../machines/backup/planner/changes.ts';
 import { revisions } from '../../../machines/backup/planner/refusals.ts';
 import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
 import { gapAfter, lastRevisionOf } from '../../../machines/backup/timeline.ts';
-import { shellQuote } from '../../../machines/shell-quote.ts';
+import { quotedCommand } from '../../../machines/suggested-command.ts';
 import { readKeyAt } from '../../adapters/etcd/data-dir/database-keys.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
@@ -145,8 +145,9 @@ async function lastDeletionOf(name: string, history: History, context: KeyContex
 function keyNotFoundError({ name, at }: KeyRequest): E2dError {
   const when =
     at === null ? 'in the newest snapshot or in the change log' : 'at that point in time';
+  const key = printableKey(keyNamed(name));
   const log =
-    `Run "e2d snapshot log --since 7d --key ${shellQuote(printableKey(keyNamed(name)))}" to see ` +
+    `Run ${quotedCommand('snapshot', 'log', '--since', '7d', '--key', key)} to see ` +
     'when the key existed, and pass that time or revision to --at.';
   const hint =
     at?.kind === 'revision'

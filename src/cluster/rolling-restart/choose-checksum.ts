@@ -1,5 +1,6 @@
 import type { ClusterDesiredState, EtcdChecksum } from '../../../machines/desired-state.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import { quotedCommand } from '../../../machines/suggested-command.ts';
 import {
   checksumOf,
   describeChecksum,
@@ -85,7 +86,7 @@ function unreadable(version: string, problem: string): E2dError {
     code: 'E2D_UPGRADE_REFUSED',
     remedy:
       'Nothing was changed. Repeat the request, or run ' +
-      `"e2d cluster set --etcd-version ${version} --etcd-sha256 SUM".`,
+      `${quotedCommand('cluster', 'set', '--etcd-version', version, '--etcd-sha256', 'SUM')}.`,
   });
 }
 

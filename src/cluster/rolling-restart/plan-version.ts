@@ -1,7 +1,7 @@
 import type { EtcdSettings } from '../../../machines/desired-state.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { compareDataHashes } from '../../../machines/membership/compare-data-hashes.ts';
-import { shellQuote } from '../../../machines/shell-quote.ts';
+import { quotedCommand } from '../../../machines/suggested-command.ts';
 import {
   hasDowngrade,
   minorOf,
@@ -112,7 +112,7 @@ async function refuseDifferingData({ etcd, bounds, ...deps }: PlanDeps): Promise
   if (verdict.kind === 'differing') {
     throw versionRefused(
       `the data of ${joinWithAnd(verdict.names)} differs from the majority. Run ` +
-        `"e2d node replace ${shellQuote(verdict.names[0] ?? '')}" first`,
+        `${quotedCommand('node', 'replace', verdict.names[0] ?? '')} first`,
     );
   }
   if (verdict.kind === 'disputed') throw versionRefused('the members have different data');

@@ -16,6 +16,11 @@ import {
 import { rollbackProposer } from '../../../machines/restore-requests/claims.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { WaitReport } from '../../../machines/status-report.ts';
+import {
+  namedPoint,
+  quotedCommand,
+  type SuggestedCommand,
+} from '../../../machines/suggested-command.ts';
 import { liveDataFullReport } from '../../cluster/defrag/database-log-events.ts';
 import { quorumWait } from './lost-quorum.ts';
 import { rivalWarning } from './rival-warning.ts';
@@ -165,13 +170,16 @@ function backupRemedies({
 }: NodeSnapshot['context']): Partial<Pick<WaitReport, 'remedies' | 'command'>> {
   if (fault?.code === 'E2D_RESTORE_SOURCE') return adviceOnSource(fault.restorePoints?.[0]);
   if (fault === null || !isBackupDamage(fault.code) || order?.kind === 'goBack') return {};
-  const args = order?.kind === 'rebuild' ? ['recover', '--source'] : ['restore'];
+  const restoring = (name: string): SuggestedCommand =>
+    order?.kind === 'rebuild'
+      ? ['recover', '--source', namedPoint(name)]
+      : ['restore', namedPoint(name)];
   const { restorePoints = [] } = fault;
   const [point] = restorePoints;
   const choices = choicesByCode[fault.code];
   if (choices !== undefined && point !== undefined) {
     const remedies = restorePoints.map((name) =>
-      runCommand([...args, name], { when: choices[name === point ? 0 : 1] }),
+      runCommand(restoring(name), { when: choices[name === point ? 0 : 1] }),
     );
     // No retry answers this question. A wait with a command alerts an operator.
     return adviceOf(remedies);
@@ -180,10 +188,10 @@ function backupRemedies({
   return {
     remedies: [
       takeAction('repair-backup-store', repairsByCode[fault.code] ?? replaceFiles),
-      ...(point === undefined ? [] : [runCommand([...args, point], { when })]),
+      ...(point === undefined ? [] : [runCommand(restoring(point), { when })]),
       takeAction(
         'choose-backup',
-        `${point === undefined ? when : 'For an earlier state'}, run "e2d ${args.join(' ')} ID" with a point from "e2d snapshot list --ranges".`,
+        `${point === undefined ? when : 'For an earlier state'}, run ${quotedCommand(...restoring('ID'))} with a point from "e2d snapshot list --ranges".`,
       ),
       abandonBackup(),
     ],

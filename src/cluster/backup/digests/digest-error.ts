@@ -1,6 +1,6 @@
 import type { RestorePlan } from '../../../../machines/backup/planner/types.ts';
 import { restorePointName } from '../../../../machines/backup/snapshot-id.ts';
-import { shellQuote } from '../../../../machines/shell-quote.ts';
+import { quotedCommand } from '../../../../machines/suggested-command.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import { nameOfPlan } from '../change-log/point-names.ts';
 
@@ -25,11 +25,12 @@ export class DigestError extends E2dError {
       : `To accept the loss of all later writes, use ${point} instead. `;
     const instead =
       point === null ? 'To find an earlier point, run "e2d snapshot list --ranges". ' : offer;
+    const get = quotedCommand('snapshot', 'get', name, '--skip-verification', '--output', 'FILE');
     super(`The data of ${name} failed verification: ${finding.what} (S35).`, {
       code: 'E2D_SNAPSHOT_DIGEST',
       remedy:
-        `${instead}To get the data unverified, run "e2d snapshot get ${shellQuote(name)} ` +
-        '--skip-verification --output FILE" with the same backup store options. Check it, and ' +
+        `${instead}To get the data unverified, run ${get} ` +
+        'with the same backup store options. Check it, and ' +
         'restore it with "e2d snapshot restore FILE".',
       restorePoints: point === null ? [] : [point],
       cause: finding.cause,

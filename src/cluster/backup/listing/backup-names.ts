@@ -1,5 +1,5 @@
 import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
-import { shellQuote } from '../../../../machines/shell-quote.ts';
+import { quotedCommand } from '../../../../machines/suggested-command.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 
 type Backup = Exclude<SnapshotEntry, { kind: 'single' }>;
@@ -24,7 +24,7 @@ export function refuseEncrypted(entry: Backup): void {
     `Snapshot ${entry.id} is encrypted, so it cannot be provided as a .db.gz file.`,
     {
       code: 'E2D_SNAPSHOT_KEY',
-      remedy: `To decrypt it, run "e2d snapshot get ${shellQuote(entry.id)}" with --output FILE.`,
+      remedy: `To decrypt it, run ${quotedCommand('snapshot', 'get', entry.id)} with --output FILE.`,
     },
   );
 }

@@ -70,7 +70,7 @@ function forkWarning({ id, record }: E2dEntry, own: E2dEntry | undefined): strin
   const toKeep = needSameMachines(own?.record, record)
     ? 'run "e2d snapshot save"'
     : 'check that no member of that lineage runs, and remove its snapshots with ' +
-      '"e2d snapshot delete --force"';
+      '"e2d snapshot delete --force ID"';
   return (
     `this cluster continues from before the restore that created lineage ${record.lineage}, so ` +
     'the backup has two histories (S35); if all disks are lost, an operator may have to choose ' +

@@ -984,20 +984,22 @@ test.each<[string, Partial<LifecycleFacts>, object]>([
 });
 
 test.each([
-  ['its original answers', 'x', 'ma', true],
-  ['another etcd answers', 'y', 'ma', false],
-  ['the backup is of the cluster that answers', 'x', 'mx', false],
-])('S28: whether a lost copy is offered a restore if %s', (_, host, id, isOffered) => {
+  ['its original answers', { former: 'x', backedUp: 'a' }, ['restore latest']],
+  ['another etcd answers', { former: 'y', backedUp: 'a' }, []],
+  ['it has no snapshot of its own yet', { former: 'x', backedUp: 'x' }, ['reset']],
+  ['it was a restore on the same machines', { former: 'ax', backedUp: 'ax' }, []],
+])('S28: what a lost copy is offered if %s', (_, { former, backedUp }, commands) => {
+  const formerMembers = [...former].map((host) => ({ id: host, peerUrl: `http://${host}:2380` }));
   const facts = lifecycleFacts({
-    identity: identity('a', { formerMembers: [{ id: 'mx', peerUrl: 'http://x:2380' }] }),
+    identity: identity('a', { formerMembers }),
     peers: newPeers,
     store: 'snapshot',
-    origin: { requiredSize: 3, voters: [{ id, name: 'a', peerUrls: [] }] },
-    unheard: [`http://${host}:2379`],
+    origin: { requiredSize: 3, voters: [...backedUp].map((host) => member(host)) },
+    unheard: ['http://x:2379'],
   });
   const decision = decide(facts);
   expect(decision).toMatchObject({ kind: 'ask', rule: 'S7' });
-  expect(JSON.stringify(decision).includes('"args":["restore","latest"]')).toBe(isOffered);
+  expect(decision.remedies.flatMap(({ args }) => args?.join(' ') ?? [])).toEqual(commands);
 });
 
 test('a new node names the member that has its address, instead of only asking to start it', () => {

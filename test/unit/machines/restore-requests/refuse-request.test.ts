@@ -4,7 +4,7 @@ import {
   refuseRestoreRequest,
 } from '../../../../machines/restore-requests/refuse-request.ts';
 import { member, peer, settings, statuses } from '../../../support/builders.ts';
-import { observed, probed, settledVoter } from '../../../support/chart-run.ts';
+import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
 
 const order = { kind: 'goBack', snapshotId: 's1', lineage: 'l1' } as const;
 
@@ -63,3 +63,13 @@ test('a node that etcd has locked out says so, and does not ask to wait', () => 
   expect(refuseRestoreRequest(context, order)).toContain('etcd rejects the credentials of e2d');
   expect(mayBeTooEarly(context, order)).toBe(false);
 });
+
+test.each(['unread', 'unreadable', 'inDoubt'] as const)(
+  'S28: only a named restore is accepted while the backup store is %s',
+  (store) => {
+    const { context } = new ChartRun().done('prepare', prepared({ store }));
+    const named = { kind: 'approve', snapshotId: 's1@7', lineage: null } as const;
+    expect(refuseRestoreRequest(context, named)).toBeNull();
+    expect(refuseRestoreRequest(context, { ...named, snapshotId: null })).not.toBeNull();
+  },
+);
