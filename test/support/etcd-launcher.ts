@@ -196,7 +196,7 @@ export async function waitUntilEtcdHealthy(member: EtcdProcess, withinMs = 30_00
   await waitUntil(health, { what: `${member.name} is healthy`, withinMs, everyMs: 20 });
 }
 
-function etcdPath(): string {
+export function etcdPath(): string {
   const directory = process.env['E2D_ETCD_BIN_DIR'];
   return directory === undefined ? 'etcd' : join(directory, 'etcd');
 }

@@ -26,11 +26,16 @@ export async function askStatus(node: NodeAddress, options: AskOptions): Promise
   throw versionMismatchError(node);
 }
 
-/** Like `askStatus`, for a command that `e2d backup` cannot carry out. */
+/** Like `askStatus`, for a restore, which `e2d backup` cannot carry out. */
 export async function askNodeStatus(node: NodeAddress, options: AskOptions): Promise<StatusReport> {
   const report = await askStatus(node, options);
-  if (report.backupOnly !== undefined) throw backupOnlyError(formatNodeAddress(node));
-  return report;
+  if (report.backupOnly === undefined) return report;
+  throw backupOnlyError(
+    formatNodeAddress(node),
+    'To write keys from the backup, pass --etcd-endpoints to "e2d snapshot restore-keys" or ' +
+      '"e2d snapshot get-key". To roll back, restore a file from "e2d snapshot get" with your ' +
+      'own tools.',
+  );
 }
 
 /** A missing e2d fails immediately, so the timeout can be long enough for a busy machine. */

@@ -1,5 +1,6 @@
 import type { ClusterId } from '../../../machines/facts.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { ConnectionOptions, EndpointTls } from '../../adapters/etcd/client/connection.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
@@ -39,10 +40,7 @@ import type { Session } from '../session.ts';
  * a different store. If the node's etcd is running, its address is used. Throws
  * `E2D_ONLY_OBSERVES` if the node is in observe mode.
  */
-export async function nodeConfigOf(
-  invocation: Pick<Invocation, 'flags'>,
-  session: Session,
-): Promise<NodeConfig> {
+export async function nodeConfigOf(invocation: Invocation, session: Session): Promise<NodeConfig> {
   if (session.values.observe) throw observeModeError();
   return (await findLocalNode(invocation, session)).config;
 }
@@ -55,7 +53,7 @@ interface LocalNode {
 }
 
 async function findLocalNode(
-  { flags }: Pick<Invocation, 'flags'>,
+  { command, flags }: Invocation,
   { values, environment }: Session,
   tlsUse: TlsUse = {},
 ): Promise<LocalNode> {
@@ -75,7 +73,9 @@ async function findLocalNode(
   const asked = askLocalStatus(stateDir);
   const answer = await (isAddressGiven ? asked.catch(() => null) : asked);
   // S22: a command must not reach another manager's cluster only because e2d backs it up.
-  if (answer?.backupOnly && !isAddressGiven) throw backupOnlyError(stateDir);
+  if (answer?.backupOnly && !isAddressGiven) {
+    throw backupOnlyError(stateDir, wayWithoutNode(command, answer.backupOnly.endpoints));
+  }
   const report = answer?.backupOnly ? null : answer;
   // etcd outlives e2d (S16), and then only the pid file knows its address.
   const running = await runningEtcdUrls(stateDir);
@@ -87,7 +87,13 @@ async function findLocalNode(
   return { config: { ...config, urls: { ...config.urls, clientAdvertise, clientListen } }, report };
 }
 
-function hasFlag({ given }: Invocation['flags'], ...names: readonly string[]): boolean {
+function wayWithoutNode({ flags }: Command, endpoints: readonly string[]): string {
+  return 'etcd-endpoints' in flags
+    ? `To use the cluster that it backs up, add --etcd-endpoints ${shellQuote(endpoints.join())} and any credentials for etcd.`
+    : 'Use etcdctl, or the tool that manages that cluster.';
+}
+
+export function hasFlag({ given }: Invocation['flags'], ...names: readonly string[]): boolean {
   return given.some(({ option }) => names.includes(option));
 }
 

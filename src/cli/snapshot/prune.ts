@@ -1,10 +1,12 @@
 import { snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import { readClusterRecord } from '../../adapters/etcd/e2d-keys/cluster-record.ts';
 import { systemClock } from '../../base/clock/clock.ts';
+import { resolvePaths } from '../../base/config/paths.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { type PruneReport, pruneStore } from '../../cluster/backup/retention/prune.ts';
+import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
-import { withOwnEtcd } from '../etcd/own-cluster.ts';
+import { hasFlag, withOwnEtcd } from '../etcd/own-cluster.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { table } from '../output/table.ts';
 import { commandFlag, isOn } from '../own-flags.ts';
@@ -53,16 +55,26 @@ export async function run(invocation: Invocation): Promise<number> {
 async function selectedLineage(invocation: Invocation, session: Session): Promise<string> {
   const named = commandFlag('lineage', invocation) as string | undefined;
   if (named !== undefined) return named;
+  const { stateDir } = resolvePaths(session.values, session.environment);
+  const isAddressGiven = hasFlag(invocation.flags, 'host', 'client-addr');
+  const report = isAddressGiven ? null : await askLocalStatus(stateDir);
+  if (report?.backupOnly) {
+    if (report.cluster.lineage !== null) return report.cluster.lineage;
+    throw noLineageError('e2d backup has not chosen a lineage yet.');
+  }
   return withOwnEtcd(invocation, session, async (etcd) => {
     const record = await readClusterRecord(etcd, { signal: session.signal });
     if (record !== null) return record.lineage;
-    throw new E2dError(
+    throw noLineageError(
       `The lineage of the cluster at ${etcd.url} is unknown, because it has no e2d cluster record.`,
-      {
-        code: 'E2D_NO_LINEAGE',
-        remedy: 'Pass --lineage. Run "e2d snapshot list" to see the lineages in the backup store.',
-      },
     );
+  });
+}
+
+function noLineageError(message: string): E2dError {
+  return new E2dError(message, {
+    code: 'E2D_NO_LINEAGE',
+    remedy: 'Pass --lineage. Run "e2d snapshot list" to see the lineages in the backup store.',
   });
 }
 

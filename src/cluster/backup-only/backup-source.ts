@@ -95,6 +95,7 @@ export class BackupSource {
   readonly #resumePoint: ResumePointWriter;
   /** The latest lineage that is known to have a snapshot. */
   #storedLineage: string | null = null;
+  #awaited: 'store' | 'etcd' = 'store';
 
   constructor(deps: SourceDeps) {
     this.#deps = deps;
@@ -110,6 +111,11 @@ export class BackupSource {
     return this.#others.warnings;
   }
 
+  /** What `connect` is waiting for, while it runs. */
+  get awaited(): 'store' | 'etcd' {
+    return this.#awaited;
+  }
+
   /** Null before the first connection. */
   get current(): Pick<Current, 'endpoint' | 'lineage' | 'status' | 'run' | 'check'> | null {
     return this.#current;
@@ -122,7 +128,10 @@ export class BackupSource {
     await this.#uploadReceived(signal).catch(() => undefined);
     const cluster = await this.#knownCluster(signal);
     const known = { failedUrl: previous?.endpoint.url, foreign: this.#others.found, ...cluster };
-    const source = await open(this.#deps, known, signal);
+    this.#awaited = 'etcd';
+    const source = await open(this.#deps, known, signal).finally(() => {
+      this.#awaited = 'store';
+    });
     const { endpoint, status, reading } = source;
     try {
       const listing = await this.#listStore(signal);

@@ -109,6 +109,7 @@ async function runChart(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: R
     backupOnlyStatus(driver.snapshot, {
       ...inspection.since.ages(),
       ...backup.statusInputs(driver.snapshot.context),
+      awaited: source.awaited,
       processId: process.pid,
       clock,
       clientUrl: source.current?.endpoint.url ?? settings.clientUrl,

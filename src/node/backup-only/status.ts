@@ -13,15 +13,26 @@ import { type StatusInputs, statusReport } from '../reports/status.ts';
 interface BackupOnlyInputs extends Omit<StatusInputs, 'search' | 'room'> {
   /** The endpoint that is in use, or was in use last. */
   readonly clientUrl: string;
+  readonly awaited: keyof typeof firstWaits;
 }
 
-const notConnected = { cause: 'not-checked', error: 'e2d is connecting to etcd' } as const;
+/** Why nothing is known until the first attempt to connect has ended. */
+const firstWaits = {
+  store: { cause: 'not-checked', error: 'e2d is waiting for the backup store to answer' },
+  etcd: { cause: 'not-checked', error: 'e2d is connecting to etcd' },
+} as const;
 
 /** The status of `e2d backup`. It knows the backup and one member, but not the cluster's health. */
 export function backupOnlyStatus(snapshot: NodeSnapshot, inputs: BackupOnlyInputs): StatusReport {
   const { context } = snapshot;
-  const report = statusReport(snapshot, { ...inputs, search: null, room: null });
-  const failed = context.probe === null ? notConnected : whyNoStatus(context);
+  const failed = context.probe === null ? firstWaits[inputs.awaited] : whyNoStatus(context);
+  const health = inputs.backupHealth;
+  // The backup's own check would blame a local etcd, which this process does not have.
+  const backupHealth =
+    context.probe === null && health?.unknown
+      ? { ...health, unknown: { ...health.unknown, ...failed } }
+      : health;
+  const report = statusReport(snapshot, { ...inputs, backupHealth, search: null, room: null });
   const verdict = <State extends string>(state: State) =>
     failed ? unknown(failed, inputs.etcdSinceMs ?? 0) : observed(state, inputs.probeAgeMs ?? 0);
   const [etcd, quorum] = [verdict('healthy'), verdict('held')];

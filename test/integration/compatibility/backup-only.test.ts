@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { readKeysAt } from '../../../src/adapters/etcd/data-dir/database-keys.ts';
 import { BackupProcess } from '../../support/backup-process.ts';
+import { callE2d } from '../../support/call-e2d.ts';
 import { EtcdGateway } from '../../support/etcd-gateway.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import { childEnvironment, testedE2d } from '../../support/test-node.ts';
@@ -113,6 +114,10 @@ describe.each(releasesSince030)('e2d backup of %s', (release) => {
       await expectRestored(['--to-revision', String(between)], keys);
       return true;
     });
+    const stateDir = ['--state-dir', backup.stateDir];
+    const pruned = await callE2d('snapshot', 'prune', '--dry-run', '--json', ...stateDir);
+    expect(pruned.out, pruned.err).toContain(`"lineage": "${recorded.lineage}"`);
+    expect((await callE2d('usage', ...stateDir)).err).toContain(`--etcd-endpoints ${clientUrl}`);
     rmSync(join(directory, 'restored.db'));
     expect(await backup.end()).toBe(0);
     await expectRestored(

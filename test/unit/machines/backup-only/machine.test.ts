@@ -1,11 +1,25 @@
 import { expect, test } from 'vitest';
 import { decide } from '../../../../machines/lifecycle/decide.ts';
 import { systemClock } from '../../../../src/base/clock/clock.ts';
+import { BackupHealth } from '../../../../src/cluster/backup/reports/backup-health.ts';
 import { backupOnlyStatus } from '../../../../src/node/backup-only/status.ts';
-import { connectedBackup, sourceIn, sourceLost } from '../../../support/backup-only-walks.ts';
+import {
+  connectedBackup,
+  connectingBackup,
+  sourceIn,
+  sourceLost,
+} from '../../../support/backup-only-walks.ts';
 import { identity, lifecycleFacts, member } from '../../../support/builders.ts';
 
 const taken = { kind: 'taken', id: 's1', revision: 9, storedBytes: 1, atMs: 0 } as const;
+const inputs = {
+  clock: systemClock,
+  processId: 1,
+  clientUrl: '',
+  certificates: [],
+  warnings: [],
+  awaited: 'store',
+} as const;
 
 function following() {
   return connectedBackup().elapse('snapshotPause').done('takeSnapshot', taken);
@@ -41,14 +55,16 @@ test.each([
   ['unavailable', 'refused', 'connect to etcd'],
 ])('status names the part that failed with %s (%s)', (code, message, cannot) => {
   const { snapshot } = connectedBackup().send({ ...sourceLost, error: { code, message } });
-  const inputs = {
-    clock: systemClock,
-    processId: 1,
-    clientUrl: '',
-    certificates: [],
-    warnings: [],
-  };
   const { waitingFor, verdicts } = backupOnlyStatus(snapshot, inputs);
   expect(waitingFor?.sentence).toContain(`because e2d cannot ${cannot}`);
   if (code.startsWith('E2D_')) expect(JSON.stringify(verdicts)).not.toContain('query etcd');
+});
+
+test('status names a backup store that does not answer at the start, and no local etcd', () => {
+  const { snapshot } = connectingBackup();
+  const unread = { restorePoints: () => null, failure: () => null };
+  const backupHealth = new BackupHealth(systemClock, unread as never).report(snapshot.context);
+  const report = backupOnlyStatus(snapshot, { ...inputs, backupHealth });
+  expect(report.verdicts?.backup).toMatchObject({ error: expect.stringContaining('backup store') });
+  expect(JSON.stringify(report)).not.toContain('not running');
 });

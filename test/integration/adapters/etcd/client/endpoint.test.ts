@@ -13,11 +13,13 @@ import { plainErrorOf } from '../../../../../src/adapters/etcd/client/etcd-error
 import { loadEtcd3 } from '../../../../../src/adapters/etcd/client/load-etcd3.ts';
 import {
   type EtcdCluster,
+  etcdPath,
   longDeadline,
   stableLeader,
   startEtcdCluster,
   waitUntilEtcdHealthy,
 } from '../../../../support/etcd-launcher.ts';
+import { freePort } from '../../../../support/free-port.ts';
 import { randomRuns } from '../../../../support/samples.ts';
 import { waitUntil } from '../../../../support/wait-until.ts';
 
@@ -88,6 +90,26 @@ describe.each([3, 1])('a healthy cluster of %i', (size) => {
     expect(lists[0]?.clusterId).toMatch(/^[1-9a-f][0-9a-f]*$/);
     const local = await open(cluster.member(0).clientUrl).memberList({ linearizable: false });
     expect(local).toEqual(lists[0]);
+  });
+
+  test("recognizes etcd's gRPC proxy, whose member list has no header", async () => {
+    const { clientUrl, dataDir } = cluster.member(0);
+    const { hostname, host } = new URL(clientUrl);
+    const address = `${hostname}:${await freePort(hostname)}`;
+    const flags = [
+      `--endpoints=${host}`,
+      `--listen-addr=${address}`,
+      `--advertise-client-url=${address}`,
+      `--data-dir=${dataDir}.proxy`,
+    ];
+    const proxy = spawn(etcdPath(), ['grpc-proxy', 'start', ...flags], {
+      env: { PATH: process.env['PATH'] },
+      stdio: 'ignore',
+    });
+    onTestFinished(() => void proxy.kill('SIGKILL'));
+    const endpoint = open(`http://${address}`);
+    await waitUntil(() => endpoint.status(), { what: 'the proxy answers', withinMs: 30_000 });
+    await expect(endpoint.memberList()).rejects.toThrow('is a proxy');
   });
 
   test('formats IDs as etcd logs them', async () => {
