@@ -391,7 +391,7 @@ function pruneReason(
   window: WindowNeeds,
 ): string {
   if (keepReasonByAge(entry, policy, facts, window) !== null) {
-    return `Only the newest ${policy.count} snapshots are kept.`;
+    return `Only the newest ${policy.count === 1 ? 'snapshot is' : `${policy.count} snapshots are`} kept.`;
   }
   const isWithin = (tierMs: number) => isYounger(entry, tierMs, facts);
   if (isWithin(policy.hourlyMs)) return `Not the first snapshot of its hour (${hourOf(entry)}).`;

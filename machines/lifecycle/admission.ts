@@ -1,5 +1,6 @@
 import { sayOn } from '../advice/render.ts';
 import { machine, option, outsideHelm, words } from '../advice/wording.ts';
+import { allOfIts } from '../count-of.ts';
 import type { Member } from '../facts.ts';
 import { nodeWithDataOf } from '../membership/liveness.ts';
 import { desiredSizeOf, mustStandByAfterLeaving, sizeOfCluster } from '../membership/size.ts';
@@ -157,7 +158,7 @@ function decideWithoutEntry(facts: LifecycleFacts, answer: ReachableAnswer): Dec
       kind: 'wait',
       rule: 'S11',
       reason:
-        `the cluster already has all ${desiredSize} members. This node is on standby until a member ` +
+        `the cluster already has ${allOfIts(desiredSize, 'member')}. This node is on standby until a member ` +
         `is removed${desiredSize < 7 ? growth : ''}`,
       ...adviseIfCopy(facts, answer),
       facts: cited,

@@ -1,5 +1,6 @@
 import { sayOn } from '../advice/render.ts';
 import { clusterSize, machine, option, words } from '../advice/wording.ts';
+import { countOf } from '../count-of.ts';
 import { advise, type Remedy, resetNodes, restartWith, runCommand, takeAction } from '../remedy.ts';
 import type { Decision } from './decision.ts';
 import { hasReachedSize } from './identity-at-start.ts';
@@ -52,14 +53,14 @@ export function askForReachedSize(facts: LifecycleFacts): Decision | null {
   // A cluster restored in order to grow uses the size in its flags. A single node knows no peers.
   const mayDiffer = data.kind === 'none' && clusterId === null && own > 1 && backupSize > 1;
   if (!mayDiffer || own === backupSize || 1 + empty.length < Math.min(own, backupSize)) return null;
-  const when = `To restore the snapshot with ${own} members instead`;
+  const when = `To restore the snapshot with ${countOf(own, 'member')} instead`;
   const restore = present < own ? [] : [runCommand(restoreArgs(facts), { when })];
   const ask = {
     kind: 'ask',
     rule: 'S4',
     facts: cite(facts, { present, reachedSize: backupSize }),
   } as const;
-  const snapshotSize = `the newest snapshot is from a cluster of ${backupSize} members`;
+  const snapshotSize = `the newest snapshot is from a cluster of ${countOf(backupSize, 'member')}`;
   if (!hasReachedSize(identity)) {
     return {
       ...ask,
@@ -70,7 +71,7 @@ export function askForReachedSize(facts: LifecycleFacts): Decision | null {
   // S28: a node that launched a restore keeps that size, whatever its flag says.
   return {
     ...ask,
-    reason: `${snapshotSize}, but this node lost its data after a restore with ${own} members`,
+    reason: `${snapshotSize}, but this node lost its data after a restore with ${countOf(own, 'member')}`,
     ...advise(
       takeAction('start-members', 'Start all members of that restore with their original disks.'),
       ...restore,

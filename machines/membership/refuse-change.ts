@@ -1,4 +1,5 @@
 import { machine, words } from '../advice/wording.ts';
+import { allOfIts } from '../count-of.ts';
 import { formatExactDuration } from '../durations.ts';
 import type { Member, Peer } from '../facts.ts';
 import {
@@ -125,7 +126,7 @@ function refuseAddition(peerUrl: string, evidence: ClusterEvidence): Refusal | n
   if (members.length >= desiredSize) {
     return {
       rule: 'S13',
-      sentence: `the cluster already has all ${desiredSize} members (${members.length} listed)`,
+      sentence: `the cluster already has ${allOfIts(desiredSize, 'member')} (${members.length} listed)`,
     };
   }
   const misplaced =

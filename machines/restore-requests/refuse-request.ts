@@ -2,6 +2,7 @@ import { sayOn } from '../advice/render.ts';
 import { runOn } from '../advice/wording.ts';
 import { isOwnData } from '../backup/snapshot-id.ts';
 import { clusterView, type NodeContext } from '../context.ts';
+import { countOf } from '../count-of.ts';
 import { writesAreRefused } from '../defrag/quota.ts';
 import type { OperatorRestoreRequest, Peer } from '../facts.ts';
 import { proposesToReplace } from '../lifecycle/rollback.ts';
@@ -126,7 +127,7 @@ function refuseRollback(context: RequestView, request: OperatorRestoreRequest): 
     const cancelHint = say`${{ action: 'resize', size: requiredSize }} to cancel it`;
     return (
       `the cluster is being resized from ${requiredSize} to ${desiredSizeOf(identity)} members, and ` +
-      `has ${listed} voters now. Wait for the resize to finish, or ${cancelHint}`
+      `has ${countOf(listed, 'voter')} now. Wait for the resize to finish, or ${cancelHint}`
     );
   }
   const clusterPeers = runningPeersOf(context);

@@ -152,7 +152,7 @@ async function readMembership(etcd: EtcdEndpoint, bounds: Bounds) {
 
 function supersededError(size: number, wanted: number): E2dError {
   return new E2dError(
-    `Another request replaced yours: it asks for ${wanted} members instead of ${size}.`,
+    `Another request replaced yours: it asks for ${countOf(wanted, 'member')} instead of ${size}.`,
     {
       code: 'E2D_SUPERSEDED',
       remedy: 'Run "e2d cluster show" to see who made it.',

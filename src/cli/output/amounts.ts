@@ -28,7 +28,4 @@ export function formatAge(durationMs: number): string {
   return parts.length === 0 ? '0s' : parts.join('');
 }
 
-/** Formats a count with its noun: `1 member`, `5 members`. */
-export function countOf(count: number, thing: string): string {
-  return `${count} ${thing}${count === 1 ? '' : 's'}`;
-}
+export { countOf } from '../../../machines/count-of.ts';

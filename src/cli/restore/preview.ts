@@ -160,7 +160,7 @@ function dataAtRiskLines(preview: PreviewInput): readonly string[] {
   const unreachable = unreachableVoters(report, entry);
   const size = report.cluster.requiredSize;
   return [
-    `No reachable node has data. All ${size} nodes will restore this snapshot as a new lineage.`,
+    `No reachable node has data. ${size === 1 ? 'The node' : `All ${size} nodes`} will restore this snapshot as a new lineage.`,
     keptLine(preview),
     ...(unreachable.length === 0
       ? []

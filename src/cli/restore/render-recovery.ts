@@ -1,5 +1,6 @@
 import { machine, runOn, runThere } from '../../../machines/advice/wording.ts';
 import { parseRestorePointName } from '../../../machines/backup/snapshot-id.ts';
+import { countOf } from '../../../machines/count-of.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { isSameAddress } from '../../../machines/quorum.ts';
 import type {
@@ -49,7 +50,9 @@ export function renderRecoverySources(view: RecoveryView): string {
       header,
       ranked.sources.map((one) => rowOf(one, ranked)),
     ),
-    ...(olderSnapshots === 0 ? [] : [`and ${olderSnapshots} more snapshots in the backup store`]),
+    ...(olderSnapshots === 0
+      ? []
+      : [`and ${countOf(olderSnapshots, 'more snapshot')} in the backup store`]),
     ...(ranked.sources.some(includesChangeLog) ? changeLogNote : []),
     ...(report.etcd.check?.damaged ? [`On this node, ${report.etcd.check.problem}.`] : []),
     ...(storeProblem === null ? [] : [`The backup store is not listed: ${storeProblem}`]),

@@ -16,6 +16,9 @@ export function renderComparison(comparison: MemberComparison): string {
 
 /** Renders only whether the members agree, and any differences. */
 export function renderVerdict({ members, differences }: MemberComparison): string {
+  if (differences.length === 0 && members.length === 1) {
+    return 'The only member responds. There is no other to compare it with.\n';
+  }
   return differences.length === 0
     ? `All ${members.length} members agree on the cluster ID, leader, members and version.\n`
     : differences.map((message) => `Problem: ${sanitize(message)}.\n`).join('');

@@ -4,17 +4,18 @@ import { isUnknown } from '../../../machines/verdict.ts';
 export const adviceLabel = '  What to do: ';
 
 /**
- * One failure can leave several verdicts unknown. Each of their lines names the part that failed,
+ * One failure can cause several verdicts and warnings. Each line names the part that failed,
  * but only one has the details: the advice if it quotes them, or else the first.
  */
 export function withEachCauseOnce(
   lines: readonly string[],
-  { verdicts }: Pick<StatusReport, 'verdicts'>,
+  { verdicts, snapshots }: Pick<StatusReport, 'verdicts' | 'snapshots'>,
 ): readonly string[] {
   const { quorum, backup, certificates, etcd } = verdicts ?? {};
-  return [quorum, backup, certificates, etcd]
-    .filter(isUnknown)
-    .flatMap(({ error }) => /[:.] .{30,}/s.exec(error)?.[0] ?? [])
+  const errors = [quorum, backup, certificates, etcd].filter(isUnknown).map(({ error }) => error);
+  const faults = [snapshots?.fault, snapshots?.changes?.fault, snapshots?.proofFault];
+  return [...faults.flatMap((fault) => (fault ? `: ${fault.replace(/\.$/, '')}` : [])), ...errors]
+    .flatMap((error) => /[:.] .{30,}/s.exec(error)?.[0] ?? [])
     .reduce(withDetailsOnce, lines);
 }
 

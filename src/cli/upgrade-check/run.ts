@@ -1,3 +1,4 @@
+import { countOf } from '../../../machines/count-of.ts';
 import { servingPods } from '../../../machines/helm-upgrade/facts.ts';
 import {
   judgeUpgrade,
@@ -179,7 +180,7 @@ async function resize({ from, to }: { from: number; to: number }, call: Resize):
 async function undoShrink(size: number, call: Resize): Promise<void> {
   const session = { ...call.session, signal: deadline(undoTimeoutMs) };
   const outcome = await requestSize({ size, waits: false }, { ...call, session }).then(
-    () => `The cluster keeps, or returns to, its ${size} members.`,
+    () => `The cluster keeps, or returns to, its ${countOf(size, 'member')}.`,
     (error: unknown) =>
       `Cannot cancel the resize: ${textOf(error)} Upgrade with replicaCount=${size} to cancel it.`,
   );

@@ -1,5 +1,6 @@
 import type { NodeContext } from '../../../machines/context.ts';
 import type { ControlStep } from '../../../machines/control-files/next-step.ts';
+import { countOf } from '../../../machines/count-of.ts';
 import type { NodeEffects } from '../../../machines/effects.ts';
 import type { DriverEntry } from '../shared/effects.ts';
 import type { LogEvent } from '../shared/log-events.ts';
@@ -24,7 +25,7 @@ function describeStep(step: ControlStep): string | null {
     case 'order': {
       const { memberCount, etcdVersion } = step.wanted;
       const desired = [
-        ...(memberCount === undefined ? [] : [`${memberCount} members`]),
+        ...(memberCount === undefined ? [] : [`${countOf(memberCount, 'member')}`]),
         ...(etcdVersion === undefined ? [] : [`etcd ${etcdVersion}`]),
       ];
       return `the control store requests ${desired.join(' and ')}`;

@@ -291,7 +291,7 @@ describe('removing snapshots', () => {
       ...keepOne,
     );
     expect(dry.exit).toBe(0);
-    expect(dry.out.match(/ would remove +Only the newest 1 snapshots are kept/g)).toHaveLength(2);
+    expect(dry.out.match(/ would remove +Only the newest snapshot is kept/g)).toHaveLength(2);
     expect(await readdir(storeDir)).toHaveLength(3);
     const foreign = ['prune', '--lineage', 'fir', ...storeFlags, ...keepOne];
     expect((await callE2d('snapshot', ...foreign)).out).toContain('no snapshots of lineage fir');

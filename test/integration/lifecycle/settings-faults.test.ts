@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { countOf } from '../../../machines/count-of.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { type ClusterMonitors, expectNothingLost } from '../../support/cluster-assertions.ts';
 import type { TestNode } from '../../support/test-node.ts';
@@ -79,7 +80,7 @@ test('of two concurrent size requests, exactly one takes effect', async () => {
   // The loser is refused if both read the old size first, and is overruled otherwise.
   const rejectedSize = 6 - desired.requiredSize;
   const refused = 'The desired state of the cluster changed after this preview was made';
-  const overruled = `replaced yours: it asks for ${desired.requiredSize} members instead of ${rejectedSize}`;
+  const overruled = `replaced yours: it asks for ${countOf(desired.requiredSize, 'member')} instead of ${rejectedSize}`;
   expect(failed[0]?.stderr).toMatch(new RegExp(`(${refused}|${overruled})\\.`));
 });
 

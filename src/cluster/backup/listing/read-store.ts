@@ -82,7 +82,7 @@ function classifyListing(
   const found =
     names.length === 0
       ? 'the backup store is unexpectedly empty'
-      : `none of the ${entries.length + problems.length} snapshots in the backup store is usable`;
+      : `no snapshot in the backup store is usable (${entries.length + problems.length} found)`;
   return { fact: 'unreadable', sentence: `${found}: ${reasons.slice(0, 3).join('; ')}` };
 }
 

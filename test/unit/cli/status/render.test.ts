@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { allOfIts } from '../../../../machines/count-of.ts';
 import type { SnapshotReport, StatusReport } from '../../../../machines/status-report.ts';
 import { snapshotLines } from '../../../../src/cli/snapshot/status-lines.ts';
+import { renderVerdict } from '../../../../src/cli/status/compare.ts';
 import { renderStatus, renderVerboseStatus } from '../../../../src/cli/status/render.ts';
 import { isStatusReport } from '../../../../src/cli/status/report-shape.ts';
 import { degraded, surveying } from '../status-example.ts';
@@ -325,4 +327,13 @@ describe('the status report schema', () => {
       expect(isStatusReport(replaced(degraded, path, Symbol.for('wrong')))).toBe(false);
     },
   );
+});
+
+test('a single member is not counted in the plural', () => {
+  const comparison = { members: [{ name: 'a' }], differences: [] };
+  expect(renderVerdict(comparison as never)).toMatch(/^The only member/);
+  expect([1, 3].map((size) => allOfIts(size, 'member'))).toEqual([
+    'its only member',
+    'all 3 members',
+  ]);
 });
