@@ -1,6 +1,7 @@
 import { type Platform, shell } from './advice/platform.ts';
 import { render } from './advice/render.ts';
 import { option, runOn, type Step, setOptions, type Wording, words } from './advice/wording.ts';
+import { capitalize } from './capitalize.ts';
 import { shellWords } from './shell-quote.ts';
 import { argumentsOf, type SuggestedCommand } from './suggested-command.ts';
 
@@ -169,5 +170,5 @@ function commandLine(args: readonly string[]): string {
 /** Capitalizes an instruction and ends it with a period, unless it starts with a shell command. */
 function toSentence(text: string): string {
   if (text === '' || /^ch(mod|own) /.test(text)) return text;
-  return `${text.charAt(0).toUpperCase()}${text.slice(1)}${text.endsWith('.') ? '' : '.'}`;
+  return `${capitalize(text)}${text.endsWith('.') ? '' : '.'}`;
 }

@@ -1,13 +1,14 @@
+import { capitalize } from '../../../../machines/capitalize.ts';
 // The backup section: a verdict, and a timeline of the ranges that can be restored.
 
 import type { BackupRanges, BackupSummary } from '../protocol.ts';
 import { type Content, element } from './elements.ts';
-import { capitalized, duration, utcTime } from './format-text.ts';
+import { duration, utcTime } from './format-text.ts';
 import { type Span, spansOf } from './range-spans.ts';
 import { table } from './tables.ts';
 
 export function backupVerdict({ verdict, level }: BackupSummary): HTMLElement {
-  return element(`strong.is-${level}`, capitalized(verdict));
+  return element(`strong.is-${level}`, capitalize(verdict));
 }
 
 export function rangeTimeline(result: BackupRanges | null): Content {

@@ -1,10 +1,11 @@
+import { capitalize } from '../../../../machines/capitalize.ts';
 // The text part of the page: the cluster's status, the backups, and the node's state.
 
 import { backgroundEffects, plainName } from '../../../../machines/plain-names.ts';
 import type { ChartDescription, StateDescription } from '../protocol.ts';
 import { backupVerdict, rangeTable, rangeTimeline } from './backups.ts';
 import { byId, type Content, element, fill, pair } from './elements.ts';
-import { capitalized, duration, splitCamelCase, timeOfDay } from './format-text.ts';
+import { duration, splitCamelCase, timeOfDay } from './format-text.ts';
 import { leavesOf, parentOf, shortId, supervisor } from './state-path.ts';
 import { labelledLines, verdictLines, warningLines } from './status-lines.ts';
 import { membersTable, peersTable } from './tables.ts';
@@ -63,7 +64,7 @@ export class Panel {
     fill('ranges', backup.ranges, () => rangeTimeline(backup.ranges));
     fill('range-table', backup.ranges, () => rangeTable(backup.ranges));
     fill('backup-details', backup.details, () =>
-      backup.details.map((text) => element('li', capitalized(text))),
+      backup.details.map((text) => element('li', capitalize(text))),
     );
   }
 

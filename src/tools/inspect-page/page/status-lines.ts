@@ -1,9 +1,10 @@
+import { capitalize } from '../../../../machines/capitalize.ts';
 // The verdict and the labelled lines, in the order of `e2d status`.
 
 import { describeUnknown, isUnknown, type Unknown } from '../../../../machines/verdict.ts';
 import { backupVerdict } from './backups.ts';
 import { type Content, element, pair } from './elements.ts';
-import { capitalized, duration, timeOfDay, utcTime } from './format-text.ts';
+import { duration, timeOfDay, utcTime } from './format-text.ts';
 import type { GlanceView, View } from './view.ts';
 
 export function verdictLines({ glance }: View): Content {
@@ -36,7 +37,7 @@ export function labelledLines({ glance, leader, next, waiting }: View): Content 
 }
 
 function unknownText(verdict: Unknown): Content {
-  return element('strong.is-wait', capitalized(describeUnknown(verdict, duration)));
+  return element('strong.is-wait', capitalize(describeUnknown(verdict, duration)));
 }
 
 function quorumText({ quorum, verdicts }: GlanceView, leader: string | null): Content {
@@ -45,7 +46,7 @@ function quorumText({ quorum, verdicts }: GlanceView, leader: string | null): Co
   if (witnesses.length > 0) return `Held, according to ${witnesses.join(', ')}.`;
   const level = { held: 'good', lost: 'bad', unknown: 'wait' }[state];
   return [
-    element(`strong.is-${level}`, capitalized(state)),
+    element(`strong.is-${level}`, capitalize(state)),
     leader === null ? '. No leader is known.' : `. The leader is ${leader}.`,
   ];
 }
