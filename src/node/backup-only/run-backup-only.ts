@@ -125,16 +125,11 @@ async function runChart(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: R
       ],
     });
   const heartbeat = owned.add(startHeartbeat(config, status, log), (one) => one.stop());
+  const inspected = () => ({ timers: driver.timers(), recording: journal.report() });
   const methods = {
     status,
     ...commandMethods(config, { backup, source }, stop.graceful),
-    inspect: ({ since }) =>
-      inspection.report({
-        status: status(),
-        timers: driver.timers(),
-        recording: journal.report(),
-        since,
-      }),
+    inspect: ({ since }) => inspection.report({ ...inspected(), status: status(), since }),
   } satisfies ControlMethods;
   const access = { dataDir: stateDir, stateDir, http, tls: null, observes: false };
   owned.add(control, (one) => one.hangUp());
