@@ -38,5 +38,11 @@ export function imageSteps(pod: Pod | null) {
 
 /** Without the chart, the operator sets flags and attaches disks as on a machine. */
 export function containerTable({ pod }: Container): Table {
-  return { ...shellTable, ...imageSteps(pod) };
+  return { ...shellTable, ...imageSteps(pod), ...(pod && certificateSteps) };
 }
+
+const certificateSteps = {
+  'renew-certificate': () => 'renew it outside the pod, and update its Secret or file',
+  'renew-ca': ({ hasExpired }) =>
+    `renew the CA and its certificates outside the pod, and update their Secrets or files. See docs/${hasExpired ? 'runbooks/expired-ca' : 'security/certificates'}.md`,
+} satisfies Partial<Table>;

@@ -13,6 +13,7 @@ export function helmTable(release: HelmRelease): Table {
   return {
     ...imageSteps(release.pod),
     ...valueSteps(release),
+    ...reinstallSteps(release),
     ...memberSteps(release),
     ...volumeSteps(release),
     ...versionSteps,
@@ -39,6 +40,22 @@ function valueSteps(release: HelmRelease) {
       words`upgrade the release with ${options}${without ? '=""' : ''}`,
     'apply-options': () => 'upgrade the release',
     'outside-helm': () => '',
+  } satisfies Partial<Table>;
+}
+
+/** An upgrade cannot rename a release, and its rolling update stops if no pod becomes ready. */
+function reinstallSteps({ pod, release }: HelmRelease) {
+  const command = shellWords(['helm', '-n', pod.namespace, 'uninstall', release]);
+  const uninstall = `run "${command}", which keeps the volumes`;
+  return {
+    'earlier-values': ({ name }) =>
+      `Go back to ${name}, with which this volume was last used. After an upgrade, upgrade again with the earlier values. After a new installation, ${uninstall}, and install with the earlier values.`,
+    'return-to-address': ({ name }) =>
+      `${uninstall}. Then install on them with the release name, namespace and clusterDomain of ${name}`,
+    'start-original': () =>
+      'if the release of those members still runs, leave it alone, and do not restore here. If it is down, bring its pods back with their volumes',
+    'make-copy': () =>
+      `${uninstall}. Then install with its backup store in restoreFrom.url, and with another backup.url (docs/helm/copy.md)`,
   } satisfies Partial<Table>;
 }
 
@@ -123,6 +140,8 @@ const secretSteps = {
   'password-file': () => 'the password in the Secret that auth.existingSecret names',
   'renew-certificate': () =>
     'renew it in its Secret (tls.existingSecret), or check why cert-manager has not',
+  'renew-ca': ({ hasExpired }) =>
+    `renew the CA and the members' certificate outside the pod, and update their Secrets. See docs/${hasExpired ? 'runbooks/expired-ca' : 'helm/security'}.md`,
   'reissue-certificate': ({ hosts }) =>
     `reissue it for the names in docs/helm.md, and update its Secret. It needs ${joinWithAnd(hosts)}`,
   'provide-credentials': () => `provide credentials with ${bucketAccess}`,

@@ -50,6 +50,7 @@ export const shellTerms: TermTable = {
   // The service comes first: an e2d that root starts by hand leaves files that it cannot access.
   'how-to-start': () =>
     words`"${{ action: 'service-command', verb: 'start' }}" (or its previous command line, if it is not a service)`,
+  'earlier-values': ({ text }) => text,
   'outside-helm': ({ text }) => text,
 };
 
@@ -86,6 +87,10 @@ const actions: ActionTable = {
   'match-gossip-keys': () => 'give them the same gossip key, and each a different --name',
   'forget-address': () => 'remove its address from --bootstrap-addrs and --peer-discovery',
   'correct-cluster': () => 'if this node belongs to another cluster, correct --bootstrap-addrs',
+  'return-to-address': ({ name, isIp }) =>
+    `${isIp ? `run "ip addr add ${name} dev INTERFACE" here` : `make the name ${name} resolve to this machine`}, and restart only this node with --host ${name}`,
+  'start-original': () => 'if the missing machines are down, start them',
+  'make-copy': () => 'pass its backup store as --restore-from instead',
   'rename-node': () => 'restart this node with a different --name',
 
   'enlarge-disk': () => 'enlarge the disk',
@@ -118,6 +123,7 @@ const actions: ActionTable = {
     args === undefined
       ? 'run "e2d pki renew"'
       : `renew it with ${e2d([...args, 'ca.key'])}, where ca.key is the CA's private key`,
+  'renew-ca': ({ text }) => text,
   'reissue-certificate': ({ hosts }) =>
     `reissue it to include these hosts: run ${e2d(['pki', 'gencerts', '--hosts', hosts.join(',')])}`,
   'provide-credentials': () =>

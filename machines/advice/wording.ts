@@ -42,6 +42,8 @@ interface Terms {
   /** A command of e2d in quotes, followed by its nodes. */
   command: Call;
   'how-to-start': Target;
+  /** A pod's volume was last used with other values. `text` is the advice without the chart. */
+  'earlier-values': { readonly name: string; readonly text: Wording };
   'outside-helm': { readonly text: Wording };
 }
 
@@ -82,6 +84,11 @@ interface Actions {
   'forget-address': object;
   'correct-cluster': object;
   'rename-node': object;
+  /** `name` is the host at which the cluster lists this member. */
+  'return-to-address': { readonly name: string; readonly isIp?: boolean };
+  /** For the members of a backed-up cluster, which may be another deployment that still runs. */
+  'start-original': object;
+  'make-copy': object;
 
   'enlarge-disk': Disk;
   /** For any disk, not only that of the data directory. */
@@ -107,6 +114,8 @@ interface Actions {
   'repair-etcd-cache': object;
 
   'renew-certificate': { readonly args?: readonly string[] };
+  /** `text` has the commands, which cannot change the read-only files of a pod. */
+  'renew-ca': { readonly text: Wording; readonly hasExpired?: boolean };
   'reissue-certificate': { readonly hosts: readonly string[] };
   'provide-credentials': object;
   'grant-store-access': object;

@@ -112,7 +112,7 @@ export function waitForMissing(
       `${situation}, but missing members of the backed-up cluster may still have data: ` +
       `${missing}${claimed}`,
     ...advise(
-      takeAction('start-members', [{ action: 'start-missing', nodes: 'the missing machines' }]),
+      takeAction('start-members', [{ action: 'start-original' }]),
       runCommand(restoreArgs(facts), { when: 'If their data is permanently lost' }),
       takeAction(
         'change-flags',
@@ -120,7 +120,7 @@ export function waitForMissing(
       ),
       takeAction(
         'change-flags',
-        words`To make a copy of that cluster, pass its backup store as ${option('restore-from')} instead.`,
+        words`To make a copy of that cluster, ${{ action: 'make-copy' }}.`,
       ),
     ),
     facts: cited,

@@ -150,19 +150,22 @@ export function describeSplit({ own, other, yields }: Split): Advice & { readonl
     ...advise(
       keep(ready, unready),
       keep(unready, ready),
-      takeAction('change-flags', 'If both are needed, give one its own label and addresses.'),
+      takeAction('change-flags', [
+        outsideHelm('If both are needed, give one its own label and addresses.'),
+      ]),
     ),
   };
 }
 
 function keep(kept: Side, { names: on, size }: Side): Remedy {
   // With its own flags, a single node would only create another cluster.
-  const joining = words` with ${clusterSize(Math.max(kept.size, 3))}${outsideHelm(' and --bootstrap-addrs')}`;
-  const flags = size === 1 ? joining : '';
+  // A pod of the chart reads the release's size again when it starts.
+  const joining = words` with ${clusterSize(Math.max(kept.size, 3))} and --bootstrap-addrs`;
+  const flags = size === 1 ? outsideHelm(joining) : '';
   const resize = { action: 'resize', size: 3, on: kept.names.slice(0, 1) } as const;
   const grow = kept.size === 1 ? words` Then ${resize}.` : '';
-  // The other cluster may have nodes of the same names, so the operator must pick the pods.
-  const nodes = joinWithAnd(on);
+  // If both clusters have a node of the same name, the operator must pick the pods.
+  const nodes = on.some((name) => kept.names.includes(name)) ? joinWithAnd(on) : on;
   const text = words`To keep cluster ${kept.clusterId}, ${{ action: 'stop', on: nodes }}. Then ${runThere(nodes, 'reset')}, and ${{ action: 'start-again', on: nodes }}${flags}.${grow}`;
   return { kind: 'command', args: ['reset'], offline: true, ...worded(text), on };
 }

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { CertificateAuthority } from '../support/certificates.ts';
+import { chartDirectory } from '../support/kubernetes/helm.ts';
 import { ChartRelease, imageValues } from '../support/pods/chart-release.ts';
 import { CheckedWriter } from '../support/pods/checked-writer.ts';
 import { tryRun } from '../support/pods/commands.ts';
@@ -152,6 +153,20 @@ describe('the Helm chart with TLS, passwords, the gateway and encrypted backups'
     expect(read.stdout).toBe('/a\n1\n');
   });
 
+  test('names the way back from an installation without TLS on the same volumes', async () => {
+    const { namespace } = release;
+    await release.uninstall();
+    await writer.stop();
+    const values = { ...(await imageValues()), resources: { requests: { cpu: '10m' } } };
+    const file = clientFile('defaults.json', JSON.stringify(values));
+    await namespace.helm('install', 'e2d', chartDirectory, '--values', file);
+    await namespace.waitUntil('the log names the way back', async () =>
+      (await namespace.logs('e2d-0')).includes(`helm -n ${namespace.name} uninstall e2d`),
+    );
+    await release.uninstall();
+    await release.apply();
+  });
+
   test('restores automatically under the same names, even after a crash', async () => {
     await finishBackup();
     await freezeMembers();
@@ -179,6 +194,7 @@ describe('the Helm chart with TLS, passwords, the gateway and encrypted backups'
     await namespace.waitUntil('status names the command', async () =>
       (await namespace.tryExec('e2d-0', 'e2d', 'status')).stdout.includes(advice),
     );
+    expect((await release.status()).waitingFor?.command).toMatch(/leave it alone.*restoreFrom/);
     await release.confirm('e2d-0', 'restore', 'latest');
   });
 

@@ -1,3 +1,4 @@
+import { readdirSync, rmSync } from 'node:fs';
 import {
   afterAll,
   afterEach,
@@ -10,6 +11,8 @@ import {
 } from 'vitest';
 import { ChartRelease, imageValues } from '../support/pods/chart-release.ts';
 import { CheckedWriter } from '../support/pods/checked-writer.ts';
+import { run } from '../support/pods/commands.ts';
+import { staysTrue } from '../support/wait-until.ts';
 
 /** The stories share one release with only the image set. Each leaves three healthy members. */
 describe('the Helm chart', () => {
@@ -111,6 +114,17 @@ describe('the Helm chart', () => {
     await release.apply();
   });
 
+  test('names the user to go back to after runAsUser was changed', async () => {
+    const { namespace } = release;
+    await release.apply({ podSecurityContext: { runAsUser: 1001 } });
+    const user = await namespace.waitUntil(
+      'the log names the earlier user',
+      async () => /podSecurityContext\.runAsUser=(\d+)/.exec(await namespace.logs('e2d-2'))?.[1],
+    );
+    await release.apply({ podSecurityContext: { runAsUser: Number(user) } });
+    await release.isHealthy();
+  });
+
   test('recovers after a careless kubectl scale', async () => {
     const { namespace } = release;
     await namespace.kubectl('scale', 'statefulset/e2d', '--replicas=1');
@@ -133,7 +147,7 @@ describe('the Helm chart', () => {
   });
 });
 
-test('S33: retained volumes do not serve next to a new cluster', async () => {
+test('S33: retained volumes do not serve next to a new cluster, or in another namespace', async () => {
   const release = await ChartRelease.create();
   const { namespace } = release;
   onTestFinished(() => namespace.delete());
@@ -154,9 +168,44 @@ test('S33: retained volumes do not serve next to a new cluster', async () => {
   const ready = (await release.pods()).filter(({ isReady }) => isReady);
   expect(ready.map(({ name }) => name)).toEqual(['e2d-0']);
 
-  for (const pod of old) await namespace.exec(pod, 'e2d-container', 'stop');
-  for (const pod of old) await release.confirm(pod, 'reset');
-  for (const pod of old) await namespace.exec(pod, 'e2d-container', 'start');
+  const [keep] = (await release.status()).waitingFor?.remedies ?? [];
+  const steps = [...(keep?.text ?? '').matchAll(/exec -it (\S+) -- (\S+) (\w+)/g)];
+  expect(steps.map(([, pod]) => pod)).toEqual([...old, ...old, ...old]);
+  for (const [, pod = '', program = '', verb = ''] of steps) {
+    await (program === 'e2d' ? release.confirm(pod, verb) : namespace.exec(pod, program, verb));
+  }
   await release.isHealthy();
   expect((await release.status('e2d-2')).cluster.id).toBe(id);
+  await recoversInAnotherNamespace(release);
 });
+
+async function recoversInAnotherNamespace(original: ChartRelease): Promise<void> {
+  const copy = await ChartRelease.create();
+  const { namespace } = copy;
+  onTestFinished(() => namespace.delete());
+  await original.namespace.exec('e2d-0', 'etcdctl', 'put', '/moved', 'yes');
+  await original.uninstall();
+  // This installation only creates the volumes.
+  await copy.apply(await imageValues());
+  await copy.isHealthy();
+  await copy.uninstall();
+  for (const claim of ['data-e2d-0', 'data-e2d-1', 'data-e2d-2']) {
+    const target = await namespace.volumePath(claim);
+    for (const name of readdirSync(target)) rmSync(`${target}/${name}`, { recursive: true });
+    await run(['cp', '--archive', `${await original.namespace.volumePath(claim)}/.`, target]);
+  }
+
+  await copy.apply();
+  await namespace.waitUntil('status names the command that works', async () => {
+    const { stdout } = await namespace.tryExec('e2d-0', 'e2d', 'status');
+    return stdout.includes('old address') && stdout.includes('e2d-0 -- e2d recover');
+  });
+  // A pod that only waits for quorum is ready after about 15 seconds.
+  await staysTrue(
+    async () => expect((await copy.pods()).filter(({ isReady }) => isReady)).toEqual([]),
+    { forMs: 30_000 },
+  );
+  await copy.confirm('e2d-0', 'recover');
+  await copy.isHealthy();
+  expect(await namespace.exec('e2d-2', 'etcdctl', 'get', '/moved')).toBe('/moved\nyes\n');
+}

@@ -1,5 +1,6 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
+import { outsideHelm } from '../../../machines/advice/wording.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
 import { say } from '../../base/errors/say.ts';
@@ -195,8 +196,7 @@ function keyProblems(
     ...problems,
     certificateProblem('key-mismatch', key, {
       sentence: `The private key ${key.path} does not match the certificate ${certificate.path}.`,
-      remedy:
-        'Use the matching key. If a renewal was interrupted, run "e2d pki renew" to reissue both.',
+      remedy: say`Use the matching key.${outsideHelm(' If a renewal was interrupted, run "e2d pki renew" to reissue both.')}`,
     }),
   ];
 }
@@ -226,12 +226,12 @@ function validityProblems(
   const { path } = certificate;
   if (now > notAfter) {
     const leafRemedy = isCaInvalid
-      ? 'Renew its CA first, with "e2d pki renew --ca".'
-      : 'Run "e2d pki renew".';
+      ? renewCa('Renew its CA first, with "e2d pki renew --ca"')
+      : say`${{ action: 'renew-certificate' }}.`;
     return [
       certificateProblem('expired', certificate, {
         sentence: `The certificate ${path} expired on ${formatTime(notAfter)}.`,
-        remedy: usages.ca ? expiredCaRemedy : leafRemedy,
+        remedy: usages.ca ? renewCa(expiredCaRemedy) : leafRemedy,
       }),
     ];
   }
@@ -241,9 +241,13 @@ function validityProblems(
       sentence:
         `The certificate ${path} is not valid before ${formatTime(notBefore)}, and this ` +
         `machine's clock shows ${formatTime(now)}.`,
-      remedy: 'Correct the clock, or run "e2d pki renew".',
+      remedy: say`Correct the clock, or ${{ action: 'renew-certificate' }}.`,
     }),
   ];
+}
+
+function renewCa(text: string): string {
+  return say`${{ action: 'renew-ca', text, hasExpired: true }}.`;
 }
 
 function chainProblems(
@@ -266,7 +270,7 @@ function chainProblems(
     `${trusted.includes(ca) ? authorities.path : certificate.path}`;
   const expired = cas?.find((ca) => !isCurrent(ca, now));
   if (expired !== undefined) {
-    const renewal = trusted.includes(expired) ? expiredCaRemedy : intermediateRemedy;
+    const renewal = trusted.includes(expired) ? renewCa(expiredCaRemedy) : intermediateRemedy;
     return [
       certificateProblem('expired-authority', certificate, {
         sentence: `${signedBy(expired)}, which is only valid ${formatValidity(expired)}.`,

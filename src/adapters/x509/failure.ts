@@ -13,4 +13,4 @@ export function pkiError(code: PkiCode, message: string, cause?: unknown): E2dEr
 /** S31: the key of a new CA could not read the backups that the old key encrypted. */
 export const expiredCaRemedy =
   'Renew the CA with "e2d pki renew --ca", which keeps its key. Then run "e2d pki renew" for ' +
-  'the certificates. See docs/runbooks/expired-ca.md.';
+  'the certificates. See docs/runbooks/expired-ca.md';

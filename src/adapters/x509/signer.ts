@@ -89,7 +89,7 @@ function refuseInvalidCa({ commonName, notBefore, notAfter }: Signer, now: Date)
   if (now >= notAfter) {
     throw new E2dError(`${ca} expired at ${notAfter.toISOString()}.`, {
       code: 'E2D_PKI_AUTHORITY',
-      remedy: expiredCaRemedy,
+      remedy: `${expiredCaRemedy}.`,
     });
   }
   if (now >= notBefore) return;

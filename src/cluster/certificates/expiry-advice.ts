@@ -59,7 +59,8 @@ function caAdvice({ path, certificates: currentCas, caKeyFile }: ExpiringFile, n
   const where = caKeyFile === null ? ", where ca.key is the CA's private key" : '';
   const renew = `renew the CA with "${command}"${where}`;
   if (currentCas.every((one) => hasExpired(one, now))) {
-    return `${renew}. Then follow docs/runbooks/expired-ca.md`;
+    const text = `${renew}. Then follow docs/runbooks/expired-ca.md`;
+    return say`${{ action: 'renew-ca', text, hasExpired: true }}`;
   }
   const init = e2dCommand(
     'pki',
@@ -81,10 +82,10 @@ function caAdvice({ path, certificates: currentCas, caKeyFile }: ExpiringFile, n
     'new.key',
     ...oldKey,
   );
-  return (
+  const text =
     `${renew}, and copy it to all nodes and clients. Or create a new CA with "${init}", and ` +
-    `rotate to it with "${rotate}"`
-  );
+    `rotate to it with "${rotate}"`;
+  return say`${{ action: 'renew-ca', text }}`;
 }
 
 /** Clients look up a CA by name, so names must be unique. */

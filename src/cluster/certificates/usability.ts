@@ -4,6 +4,7 @@ import type { Certificate } from '../../adapters/x509/read-certificates.ts';
 import { readTlsFile } from '../../adapters/x509/read-tls-file.ts';
 import type { EtcdUrls, TlsFiles } from '../../base/config/node-config.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import { isPermanentProblem, type KeyPairRole, keyPairProblems } from './check-tls.ts';
 import type { TrustedCas } from './trusted-cas.ts';
 
@@ -61,8 +62,7 @@ export class CertificateUsability {
     if (!haveExpired(inEtcd.clients) && !haveExpired(inEtcd.peers)) return null;
     return {
       sentence: 'etcd still uses the expired CA, because it reads the CA file only at startup.',
-      remedy:
-        'Once all nodes have the new files, stop e2d and etcd on this node, and start e2d again.',
+      remedy: say`Once all nodes have the new files, ${{ action: 'stop', withEtcd: true }}, and ${{ action: 'start-again' }}.`,
       blocksClients: haveExpired(inEtcd.clients) && isSecure(this.#urls.clientAdvertise),
     };
   }

@@ -23,7 +23,11 @@ export async function checkMigrationStep(config: NodeConfig): Promise<void> {
   const step = { peerUrl: urls.peerAdvertise, hasTls: tls !== null };
   const refusal = refuseStep(step, identity, listing);
   if (refusal === null) return listing === null ? undefined : refuseMismatchedCas(config, listing);
-  const { sentence, remedy } = refusal;
+  const { sentence, remedy: text } = refusal;
+  // Only a release that is in a migration can take the step that the refusal names.
+  const remedy = tls?.migration
+    ? text
+    : words`${{ action: 'earlier-values', name: 'the tls values', text }}`;
   throw new E2dError(sentence, { code: 'E2D_TLS_MIGRATION', remedy });
 }
 

@@ -1,4 +1,5 @@
-import { machine, words } from '../../../machines/advice/wording.ts';
+import { isIP } from 'node:net';
+import { machine, option, type Wording, words } from '../../../machines/advice/wording.ts';
 import type { NodeContext } from '../../../machines/context.ts';
 import type { Peer } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
@@ -19,6 +20,7 @@ import {
 import { refuseRestoreRequest } from '../../../machines/restore-requests/refuse-request.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { MemberReport, WaitReport } from '../../../machines/status-report.ts';
+import { hostOf } from '../../base/config/host-of.ts';
 import { memberReports, namesOf } from '../../cluster/membership/member-reports.ts';
 import { plausiblePeersWithQuorum } from './witnesses.ts';
 
@@ -48,16 +50,24 @@ function quorumLostToDamage(context: NodeContext): WaitReport | null {
  * Explains a loss of quorum after this member's address changed. It is enough for one member to
  * return to its old address: the member list is then updated with the others' new addresses.
  */
-function movedAddressWait({ identity: { movedFrom }, peers }: NodeContext): WaitReport | null {
+function movedAddressWait(context: NodeContext): WaitReport | null {
+  const { identity, peers, data } = context;
+  const { movedFrom } = identity;
   if (movedFrom === undefined) return null;
-  const host = new URL(movedFrom).hostname;
+  const host = hostOf(movedFrom);
   const addressHolder = peers.find(
     ({ liveness, peerUrl }) => liveness === 'alive' && isSameAddress(peerUrl, movedFrom),
   );
   const remedy =
     addressHolder === undefined
-      ? `run "ip addr add ${host} dev INTERFACE" here, and restart only this node with --host ${host}`
+      ? words`${{ action: 'return-to-address', name: host, isIp: isIP(host) !== 0 }}`
       : words`swap the addresses of this ${machine} and ${addressHolder.name}, which has ${host} now, and restart both`;
+  const listed = data.kind === 'readable' ? (data.members ?? []) : [];
+  const haveAllMoved =
+    addressHolder === undefined &&
+    !peers.some(({ peerUrl }) => listed.some((member) => isListedAt(member, peerUrl)));
+  const when = words`If the old cluster is permanently stopped, or this is a copy with its own ${option('snapshot-backup-url')}, you can keep the new addresses. For that`;
+  const recovery = haveAllMoved ? recoveryRemedy(context, when) : null;
   return {
     rule: 'S10',
     sentence:
@@ -65,6 +75,7 @@ function movedAddressWait({ identity: { movedFrom }, peers }: NodeContext): Wait
       `${movedFrom}`,
     ...advise(
       takeAction('repair-network', words`If the addresses of all nodes have changed, ${remedy}.`),
+      ...(recovery ? [recovery] : []),
     ),
   };
 }
@@ -253,7 +264,7 @@ function recoveryAdvice(context: NodeContext, present: number, voters: number): 
 }
 
 /** S28: a node that has agreed to a rollback cannot recover until that plan is called off. */
-function recoveryRemedy(context: NodeContext, when?: string): Remedy | null {
+function recoveryRemedy(context: NodeContext, when?: Wording): Remedy | null {
   if (mayRebuild(context)) return runCommand(['recover'], when === undefined ? {} : { when });
   const { lineage } = context.identity;
   const callOff = { kind: 'callOff', snapshotId: null, lineage } as const;

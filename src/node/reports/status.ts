@@ -354,7 +354,8 @@ function peerWarnings({ peers }: NodeContext): readonly string[] {
     ...alive
       .filter(({ certificatesFail }) => certificatesFail)
       .map(
-        ({ name }) => `${describeUnusable({ nodes: [name] })}. Run "e2d status" there for details`,
+        ({ name }) =>
+          say`${describeUnusable({ nodes: [name] })}. ${runThere([name], 'status')} for details`,
       ),
     ...alive
       .filter(({ certificatesEnd, certificatesFail }) => certificatesEnd && !certificatesFail)

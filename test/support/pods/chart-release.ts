@@ -48,6 +48,13 @@ export class ChartRelease {
     if (code !== 0) throw new Error(`Helm failed: ${stderr}\n${await this.namespace.explain()}`);
   }
 
+  /** Keeps the volumes, and waits until no pod uses them. */
+  async uninstall(): Promise<void> {
+    await this.namespace.helm('uninstall', 'e2d');
+    const areGone = async () => (await this.pods()).length === 0;
+    await this.namespace.waitUntil('the pods are gone', areGone, 360_000);
+  }
+
   async createSecret(name: string, stringData: Record<string, string>): Promise<void> {
     const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name }, stringData };
     await this.namespace.apply(JSON.stringify(secret));

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import { shellQuote, shellWords } from '../../../../machines/shell-quote.ts';
 import { readOnlyRemedy } from '../../../base/errors/disk-errors.ts';
 import { E2dError, textOf } from '../../../base/errors/e2d-error.ts';
+import { say } from '../../../base/errors/say.ts';
 import { isTaken } from '../../../base/files/exists.ts';
 
 /**
@@ -39,15 +40,31 @@ async function remedyFor(directory: string, error: unknown): Promise<string> {
   if (!isPermissionError(error)) return 'Use a directory that the e2d user can write to.';
   const [user, group] = [process.geteuid?.() ?? 0, process.getegid?.() ?? 0];
   const existing = await nearestVisible(directory);
+  const owner = await stat(existing ?? directory).then(
+    ({ uid }) => uid,
+    () => user,
+  );
   if (existing !== null && existing !== directory) {
-    return `User ${user} cannot access ${existing}. Grant access, or use a directory elsewhere.`;
+    return ownerRemedy(
+      owner,
+      `User ${user} cannot access ${existing}. Grant access, or use a directory elsewhere.`,
+    );
   }
   const command =
     existing === null
       ? `install -d -m 700 -o ${user} -g ${group} ` +
         shellWords(await missingDirectories(directory))
       : `chown -R ${user}:${group} ${shellQuote(existing)}`;
-  return `User ${user} runs e2d, and must own the directory. As root, run: ${command}`;
+  return ownerRemedy(
+    owner,
+    `User ${user} runs e2d, and must own the directory. As root, run: ${command}`,
+  );
+}
+
+/** A pod of the Helm chart cannot change an owner, but it can run as that user again. */
+export function ownerRemedy(owner: number | undefined, text: string): string {
+  if (!owner || owner === process.geteuid?.()) return text;
+  return say`${{ action: 'earlier-values', name: `podSecurityContext.runAsUser=${owner}`, text }}`;
 }
 
 /**
@@ -114,10 +131,12 @@ export async function assertOwnDirectory(kind: 'data' | 'state', directory: stri
     `The ${kind} directory ${directory} belongs to user ${owner}, but this e2d runs as user ` +
       `${ownUid}.`,
     {
-      remedy:
+      remedy: ownerRemedy(
+        owner,
         `Run e2d through its service, or as the node's user: "sudo -u '#${owner}' e2d ...". To ` +
-        `move the node to user ${ownUid} permanently, first change the owner of its data and ` +
-        `state directories (chown -R ${ownUid}).`,
+          `move the node to user ${ownUid} permanently, first change the owner of its data and ` +
+          `state directories (chown -R ${ownUid}).`,
+      ),
     },
   );
 }

@@ -11,6 +11,7 @@ import { findWal } from './attach-wal.ts';
 import { readBoltFile } from './bolt-file.ts';
 import { dataFingerprintOf } from './data-fingerprint.ts';
 import { readDatabaseMembers } from './database-members.ts';
+import { ownerRemedy } from './ensure-data-dir.ts';
 import {
   isVacant,
   linkedWalOf,
@@ -217,7 +218,7 @@ async function permissionDenied(dataDir: string, path: string): Promise<OwnData>
     remedy:
       uid === user
         ? `chmod -R u+rwX ${shellQuote(dataDir)}`
-        : `chown -R ${user}:${group} ${shellQuote(dataDir)}`,
+        : ownerRemedy(uid, `chown -R ${user}:${group} ${shellQuote(dataDir)}`),
   };
 }
 

@@ -252,7 +252,8 @@ describe('a waiting node reports the reason and the rule', () => {
         .send(probed({ linearizable: timeoutError }));
       return waitingFor(run.snapshot)?.command;
     };
-    expect(commandWithPeerAt('http://c:2380')).toContain('ip addr add b ');
+    expect(commandWithPeerAt('http://c:2380')).toMatch(/make the name b resolve .*"e2d recover"/);
+    expect(commandWithPeerAt('http://b:2380')).not.toContain('e2d recover');
     expect(commandWithPeerAt('http://b:2380')).toContain('this machine and b, which has b now');
   });
 

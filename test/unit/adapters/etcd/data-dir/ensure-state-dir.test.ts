@@ -6,6 +6,7 @@ import {
   assertOwnDirectory,
   ensureStateDir,
 } from '../../../../../src/adapters/etcd/data-dir/ensure-data-dir.ts';
+import { enterChartPod } from '../../../../support/chart-pod.ts';
 
 let directory: string;
 let stateDir: string;
@@ -35,6 +36,17 @@ describe('the state directory', () => {
     await ensureStateDir(stateDir);
     expect(await modeOf(stateDir)).toBe(0o700);
   });
+
+  test.runIf(isRoot)(
+    'of another user gives a pod of the chart the value to go back to',
+    async () => {
+      enterChartPod();
+      await chown(directory, otherUid, otherUid);
+      await expect(ensureStateDir(directory)).rejects.toMatchObject({
+        remedy: expect.stringContaining(`podSecurityContext.runAsUser=${otherUid}`),
+      });
+    },
+  );
 
   test.runIf(isRoot)('of another user is refused and left unchanged', async () => {
     await mkdir(stateDir, { recursive: true, mode: 0o755 });
