@@ -93,3 +93,15 @@ test('a human-readable line passes on no terminal control sequences', async () =
   const colours = /\p{Cc}\[[\d;]*m/gu;
   expect(output.replaceAll(colours, '')).not.toMatch(/(?!\n)[\p{Cc}\p{Cf}]/u);
 });
+
+test('completesAll completes messages and remedies, but no other field', () => {
+  const lines: string[] = [];
+  createLog({
+    level: 'info',
+    format: 'json',
+    complete: (text) => text.toUpperCase(),
+    completesAll: true,
+    destination: { write: (line) => void lines.push(line) },
+  }).warn({ remedy: 'a', whatHelps: null, facts: 'b' }, 'c');
+  expect(JSON.parse(lines.join())).toMatchObject({ remedy: 'A', facts: 'b', msg: 'C' });
+});
