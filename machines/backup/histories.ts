@@ -1,4 +1,5 @@
 import { externalLineages, isExternal, lineagesOfCluster } from './external-lineages.ts';
+import type { RestorePoint, StoreContents } from './planner/types.ts';
 import { isBefore, type PointInTime } from './point-in-time.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
 import { type E2dEntry, latestHistory, snapshotsByLineage } from './snapshot-order.ts';
@@ -12,6 +13,14 @@ export interface History {
   readonly heir?: E2dEntry;
   /** S33: lineages that ran alongside it with the same cluster ID, but with other revisions. */
   readonly clones?: readonly string[];
+  /** S35: present if this is one branch of a forked history. Read it through `contentsFor`. */
+  readonly branch?: {
+    readonly logs: StoreContents['logs'];
+    /** An earlier branch has the same changes up to this revision. */
+    readonly sharedUpTo: number;
+    /** Its last restorable point, if it has one. */
+    readonly end: RestorePoint | undefined;
+  };
 }
 
 /**

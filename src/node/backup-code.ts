@@ -3,6 +3,6 @@
 export { LocalRuns } from '../cluster/backup/digests/local-runs.ts';
 export { StoreManager } from '../cluster/backup/manager.ts';
 export { revisionOf } from '../cluster/backup/store-watch.ts';
-export { restorableUpTo } from '../cluster/shutdown/backup-end.ts';
+export { isUndonePoint, restorableUpTo } from '../cluster/shutdown/backup-end.ts';
 export { realShutdownHost } from '../cluster/shutdown/real-shutdown-host.ts';
 export { realBackupHost } from './real-backup-host.ts';

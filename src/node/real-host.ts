@@ -55,7 +55,9 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
   const staging = new RestoreStaging({ dataDir, clock, binaries, onProgress });
   const backedUpTo = async (lineage: string) =>
     (snapshots && backup?.restorableUpTo(() => snapshots.open(), lineage)) ?? null;
-  const receipts = new ReceiptManager({ stateDir, clock, onProblem: warn, backedUpTo });
+  const isUndone = async (name: string) =>
+    (snapshots && backup?.isUndonePoint(() => snapshots.open(), name)) ?? false;
+  const receipts = new ReceiptManager({ stateDir, clock, onProblem: warn, backedUpTo, isUndone });
   const backup = config.snapshots && (await import('./backup-code.ts'));
   const runs = backup && new backup.LocalRuns(config.urls.clientAdvertise, newRunId);
   const snapshots: StoreManager | null =

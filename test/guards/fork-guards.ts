@@ -1,6 +1,7 @@
 import type { Guard } from './guard.ts';
 
 const file = 'test/unit/cluster/backup/change-log/forks.test.ts';
+const readers = 'test/unit/cli/snapshot/forks.test.ts';
 
 export const forkGuards: readonly Guard[] = [
   {
@@ -99,7 +100,7 @@ export const forkGuards: readonly Guard[] = [
     guard: 'a later raft term with an earlier revision is a fork',
     prevents: 'The undone history is restored automatically.',
     file: 'machines/backup/planner/branches.ts',
-    find: 'isNewest && spanning.length === 0',
+    find: 'byHistory(strand.entry, entry) < 0',
     without: 'false',
     caughtBy: { file, test: 'a later raft term' },
   },
@@ -142,5 +143,35 @@ export const forkGuards: readonly Guard[] = [
     find: 'behind.followedId === followedId',
     without: 'false',
     caughtBy: { file, test: 'a store ahead of etcd' },
+  },
+  {
+    id: 'S35-planner-fork-by-index',
+    rule: 'S35',
+    guard: 'a later raft index with an earlier revision is a fork',
+    prevents: 'Two histories look like one with a gap.',
+    file: 'machines/backup/planner/branches.ts',
+    find: 'strand.entry.record.raftIndex > entry.record.raftIndex',
+    without: 'false',
+    caughtBy: { file, test: 'without a common revision' },
+  },
+  {
+    id: 'S35-search-refuses-fork',
+    rule: 'S35',
+    guard: 'a search of the change log stops at a fork',
+    prevents: 'Keys are restored from the wrong history.',
+    file: 'src/cluster/backup/key-history/changes-since.ts',
+    find: 'throw forkError(branches)',
+    without: 'forkError(branches)',
+    caughtBy: { file: readers, test: 'stops a search' },
+  },
+  {
+    id: 'S35-retention-keeps-branches',
+    rule: 'S35',
+    guard: 'retention applies to each branch of a fork',
+    prevents: 'The latest writes are pruned.',
+    file: 'machines/backup/branch-retention.ts',
+    find: 'branches.length < 2',
+    without: 'true',
+    caughtBy: { file: readers, test: 'keeps both branches' },
   },
 ];

@@ -53,8 +53,8 @@ export const verificationGuards: readonly Guard[] = [
     guard: 'the footers of segments show a doubtful end',
     prevents: 'Deleting one record makes an automatic restore mix two histories.',
     file: 'src/cluster/backup/change-log/follow-plan.ts',
-    find: 'if (!found?.isDoubtful) return;',
-    without: 'if (!found?.isDoubtful || revision > 0) return;',
+    find: 'if (!found?.isDoubtful) return null;',
+    without: 'if (!found?.isDoubtful || revision > 0) return null;',
     caughtBy: inFetchPlan('without its records'),
   },
   {

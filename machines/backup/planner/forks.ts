@@ -83,7 +83,7 @@ function pathsOf(answers: readonly Answer[], requester: Requester): readonly Rep
   );
 }
 
-function endOf({ history, contents }: Branch, requester: Requester): readonly ReplayPath[] {
+export function endOf({ history, contents }: Branch, requester: Requester): readonly ReplayPath[] {
   const view = viewOf(history, contents, requester);
   const paths = view.bases.map((entry) => replayPathFrom(entry, view));
   return paths.sort((a, b) => b.revision - a.revision).slice(0, 1);
@@ -100,7 +100,7 @@ function timeOf(path: ReplayPath): number {
 /** A running hash names the same changes on every node, whatever else its listing shows. */
 export function pointOf(path: ReplayPath): RestorePoint {
   const branch = lastSegmentOf(path)?.after.slice(0, branchDigits);
-  return { entry: path.entry, revision: path.revision, ...(branch && { branch }) };
+  return { entry: path.entry, revision: path.revision, isForked: true, ...(branch && { branch }) };
 }
 
 function describe(path: ReplayPath): string {

@@ -10,6 +10,7 @@ import {
 import { currentLineage, lineagesSince } from '../lineages.ts';
 import { describePointInTime } from '../point-in-time.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
+import { restorePointName } from '../snapshot-id.ts';
 import { isE2dEntry } from '../snapshot-order.ts';
 import {
   gapAfter,
@@ -158,6 +159,8 @@ export function nameForRequester(
   contents: Pick<StoreContents, 'logs'>,
   requester: Pick<Requester, 'isLineageCertain' | 'lineages'>,
 ): string {
+  if (point.branch || point.isForked)
+    return restorePointName(point.entry.id, point.revision, point.branch);
   const request = { kind: 'revision', revision: point.revision } as const;
   return nameInTimeline(point, timelineFor(request, lived, contents, requester), contents.logs);
 }

@@ -131,6 +131,8 @@ export interface RestorePoint {
   readonly revision: number;
   /** In a forked backup, the start of a running hash that only the point's branches have. */
   readonly branch?: string;
+  /** True if the backup has forked. A snapshot without changes has no `branch` even then. */
+  readonly isForked?: true;
 }
 
 export interface Refusal {

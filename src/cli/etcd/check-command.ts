@@ -7,7 +7,10 @@ export const checkCommand: Command = {
   summary: "check the etcd version for known issues, and the members' data for consistency",
   flags: { json, ...clusterFlags },
   examples: [
-    { does: 'Exit with 1 if there is a problem', line: 'e2d etcd check' },
+    {
+      does: 'Exit with 1 on a problem. Each member in turn pauses writes to hash its data',
+      line: 'e2d etcd check',
+    },
     { does: 'Print JSON, including all sources', line: 'e2d etcd check --json' },
   ],
   onlyReads: 'own-cluster',

@@ -1,4 +1,4 @@
-import { type RestorableRange, rangesOf } from '../../../machines/backup/planner/ranges.ts';
+import { type RestorableRange, rangesOfBranches } from '../../../machines/backup/planner/ranges.ts';
 import { loadValues } from '../../base/config/load-config.ts';
 import { BackupReader } from '../../cluster/backup/listing/backup-reader.ts';
 import { restoreTargetFor } from '../../cluster/backup/listing/restorable-points.ts';
@@ -30,8 +30,10 @@ export async function readRanges(
       const histories = await backup.histories({ ...requester, lineages, isLineageCertain: true });
       if ('kind' in histories) return [];
       for (const { lineage } of histories) await backup.listLogs(lineage);
-      return histories
-        .flatMap((history) => rangesOf(history, backup.contents, requester))
+      const split = [];
+      for (const history of histories) split.push(await backup.branches(history, requester));
+      return split
+        .flatMap((branches) => rangesOfBranches(branches, requester))
         .filter(({ isUndated }) => !isUndated);
     },
     status,

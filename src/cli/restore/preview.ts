@@ -240,12 +240,12 @@ function describeRollbackLoss(preview: PreviewInput): string {
   if (entry.kind !== 'e2d' || entry.record.lineage !== report.cluster.lineage) {
     return "ALL data in the cluster. This snapshot is not from the cluster's lineage";
   }
+  if (preview.isUndone || (position !== null && isBehind(position, entry.record))) {
+    return 'ALL writes since the cluster was rolled back, which happened after this snapshot';
+  }
   if (position === null) {
     const why = report.etcd.accessDenied ? 'rejects the credentials of e2d' : 'is not responding';
     return `ALL writes after this snapshot. Their number is unknown: etcd ${why}`;
-  }
-  if (isBehind(position, entry.record)) {
-    return 'ALL writes since the cluster was rolled back, which happened after this snapshot';
   }
   const range = discardedRangeOf(preview);
   return range === null

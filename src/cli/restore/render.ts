@@ -33,7 +33,7 @@ export function renderPreview(preview: PreviewInput): string {
   const { changesUpTo, warnings } = fetched;
   const { name, token } = memberPlan;
   const age = takenAt === null ? null : formatAge(nowMs - Date.parse(takenAt));
-  const range = restore.leftBehind(fetched.facts);
+  const range = restore.leftBehind(fetched);
   const leftOut = restore.leftOut(memberPlan.members);
   const facts = linesOf([
     ['snapshot', `${id} in ${fetched.from}`],

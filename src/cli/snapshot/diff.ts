@@ -4,7 +4,7 @@ import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
 import { takenAtMs } from '../../../machines/backup/snapshot-order.ts';
 import { hasSnapshot } from '../../../machines/backup/timeline.ts';
 import { requirePlan } from '../../cluster/backup/change-log/follow-plan.ts';
-import { changesSince } from '../../cluster/backup/key-history/changes-since.ts';
+import { branchesSince, changesSince } from '../../cluster/backup/key-history/changes-since.ts';
 import { printableKey } from '../../cluster/backup/key-history/key-names.ts';
 import { type KeySelection, latin1Of } from '../../cluster/backup/key-history/key-selection.ts';
 import { keysAt } from '../../cluster/backup/key-history/keys-at.ts';
@@ -136,6 +136,8 @@ async function changedBetween(
   if (history === undefined || from.place !== to.place) return null;
   const presences = new Map<string, KeyPresence>();
   const since: PointInTime = { kind: 'revision', revision: from.revision };
+  const branches = await branchesSince(since, history, backupHistory);
+  if (branches.length > 1 || to.plan.isDoubtful) return null;
   if (from.revision === to.revision) return presences;
   const filter = { selection, until: to.revision };
   for await (const step of changesSince(since, history, backupHistory, filter)) {

@@ -1,5 +1,5 @@
 import type { StoredRevision } from '../../../machines/backup/change-log-segments.ts';
-import { historyIndexAt } from '../../../machines/backup/histories.ts';
+import { type History, historyIndexAt } from '../../../machines/backup/histories.ts';
 import { refusal, revisions } from '../../../machines/backup/planner/refusals.ts';
 import type { RestorePoint } from '../../../machines/backup/planner/types.ts';
 import { describePointInTime, type PointInTime } from '../../../machines/backup/point-in-time.ts';
@@ -15,8 +15,11 @@ import { isRoutine } from '../../adapters/kubernetes/resources.ts';
 import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { refusalToError } from '../../cluster/backup/change-log/follow-plan.ts';
+import { nameOfPoint } from '../../cluster/backup/change-log/point-names.ts';
 import {
+  branchesSince,
   changesSince,
+  firstHistorySince,
   type UnreadChanges,
 } from '../../cluster/backup/key-history/changes-since.ts';
 import { keyNamed } from '../../cluster/backup/key-history/key-names.ts';
@@ -62,6 +65,7 @@ export async function run(invocation: Invocation): Promise<number> {
       if (step.kind !== 'change') {
         diffs?.forget();
         if (step.kind === 'return') printRestore(step.gap, backupHistory, invocation);
+        else if (step.kind === 'branch') printBranch(step.history, invocation);
         else terminal.err(`Warning: ${describeUnread(step)}\n`);
         continue;
       }
@@ -118,6 +122,17 @@ function printRestore(gap: TimelineGap, history: BackupHistory, invocation: Invo
   }
 }
 
+function printBranch({ lineage, branch }: History, invocation: Invocation): void {
+  const toldFrom = branch?.sharedUpTo ?? 0;
+  const branchEnd = branch?.end ? nameOfPoint(branch.end) : null;
+  const end = branchEnd === null ? 'cannot be restored' : `ends at ${branchEnd}`;
+  const start = toldFrom > 0 ? `branches off after revision ${toldFrom} and ` : '';
+  const line = isOn('json', invocation)
+    ? JSON.stringify({ wentBackTo: null, lineage, toldFrom, branchEnd })
+    : `The backup has forked. The following history ${start}${end}`;
+  invocation.terminal.out(`${line}\n`);
+}
+
 function readSince(invocation: Invocation): Start {
   const given = commandFlag('since', invocation) as GivenPoint | undefined;
   if (given === undefined) return { kind: 'latest' };
@@ -126,8 +141,8 @@ function readSince(invocation: Invocation): Start {
 }
 
 /** A rollback can repeat a revision. The log then starts at its first use, and so hides nothing. */
-function startIndexOf(since: Start, { lived, backup }: BackupHistory): number {
-  if (since.kind !== 'revision') return historyIndexAt(since, lived);
+async function startIndexOf(since: Start, { lived, backup }: BackupHistory): Promise<number> {
+  if (since.kind !== 'revision') return firstHistorySince(since, { lived, backup });
   const { revision, from: id } = since;
   const index = lived.findLastIndex((one) =>
     id === undefined ? maySpan(one, revision, backup.contents.logs) : hasSnapshot(one, { id }),
@@ -150,7 +165,7 @@ async function* stepsSince(
   const earliest = backupHistory.lived.at(-1)?.snapshots.at(-1)?.record;
   if (earliest === undefined)
     throw refusalToError(refusal('noSnapshot', 'The backup store holds no snapshot taken by e2d.'));
-  const historyIndex = startIndexOf(since, backupHistory);
+  const historyIndex = await startIndexOf(since, backupHistory);
   if (historyIndex < 0) {
     terminal.err(
       `Warning: the backups start at ${earliest.takenAt} (revision ${earliest.revision}). ` +
@@ -161,8 +176,11 @@ async function* stepsSince(
   for (const history of backupHistory.lived
     .slice(0, historyIndex < 0 ? undefined : historyIndex + 1)
     .reverse()) {
-    for await (const step of changesSince(after, history, backupHistory, { selection }))
-      yield { ...step, history };
+    for (const one of await branchesSince(after, history, backupHistory)) {
+      if (one.branch !== undefined) yield { kind: 'branch', history: one } as const;
+      for await (const step of changesSince(after, one, backupHistory, { selection }))
+        yield { ...step, history: one };
+    }
     const gap = gapAfter(history, backupHistory.backup.contents.logs);
     // After a rollback, lower revisions are later too.
     if (gap?.hides === 'restore' && since.kind === 'revision') after = { ...since, revision: 0 };

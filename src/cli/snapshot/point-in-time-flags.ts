@@ -1,3 +1,4 @@
+import { parseRestorePointName } from '../../../machines/backup/snapshot-id.ts';
 import { age, integer, type Kind } from '../../base/config/kinds.ts';
 import { option } from '../../base/config/option.ts';
 
@@ -20,7 +21,9 @@ export const time: Kind<GivenTime> = {
 };
 
 /** With `from`, the revision is in the history of that snapshot. */
-export type GivenPoint = GivenTime | { readonly revision: number; readonly from?: string };
+export type GivenPoint =
+  | GivenTime
+  | { readonly revision: number; readonly from?: string; readonly branch?: string };
 
 /** A point in time as one argument: a revision, `ID@REVISION`, a timestamp or an age. */
 export const pointInTime: Kind<GivenPoint> = {
@@ -30,6 +33,9 @@ export const pointInTime: Kind<GivenPoint> = {
   placeholder: 'POINT',
   parse(given) {
     if (given === 'now' || given === 'latest') return { agoMs: 0 };
+    const named = parseRestorePointName(given);
+    if (named.branch !== undefined && named.revision !== null)
+      return { revision: named.revision, from: named.id, branch: named.branch };
     const [, from, revision] = /^(?:([\w:.-]+)@)?(\d{1,15})$/.exec(given) ?? [];
     if (revision === undefined) return time.parse(given);
     return { revision: Number(revision), ...(from && { from }) };

@@ -5,6 +5,7 @@ import {
   readStoredBackupHealth,
   type StoredBackupHealth,
 } from '../../cluster/backup/reports/stored-backup-health.ts';
+import { readVerifiedRevision } from '../../cluster/backup/reports/stored-verification.ts';
 import { formatAge } from '../output/amounts.ts';
 
 /** The `backup` field of `snapshot verify --max-age --json`. */
@@ -17,6 +18,8 @@ export interface AgeReport {
 interface ClusterAgeReport
   extends Pick<StoredBackupHealth, 'lineage' | 'revision' | 'ageMs' | 'hasChangeLog'> {
   readonly healthy: boolean;
+  /** S35: see `readVerifiedRevision`. */
+  readonly verifiedRevision: number | null;
   readonly lastBackupAt: string | null;
   readonly sentence: string;
   readonly notes: readonly string[];
@@ -24,12 +27,23 @@ interface ClusterAgeReport
 
 export async function checkAge(backup: BackupReader, query: HealthQuery): Promise<AgeReport> {
   const { maxAgeMs } = query;
-  const clusters = (await readStoredBackupHealth(backup, query)).map((health) => {
+  const clusters: ClusterAgeReport[] = [];
+  for (const health of await readStoredBackupHealth(backup, query)) {
     const { isHealthy: healthy, lineage, revision, atMs, ageMs, hasChangeLog } = health;
     const lastBackupAt = atMs === null ? null : utcSeconds(atMs);
     const text = { sentence: describeHealth(health, maxAgeMs), notes: notesOn(health) };
-    return { healthy, lineage, revision, lastBackupAt, ageMs, hasChangeLog, ...text };
-  });
+    const verifiedRevision = lineage === null ? null : await readVerifiedRevision(lineage, backup);
+    clusters.push({
+      healthy,
+      lineage,
+      revision,
+      verifiedRevision,
+      lastBackupAt,
+      ageMs,
+      hasChangeLog,
+      ...text,
+    });
+  }
   return { healthy: clusters.every(({ healthy }) => healthy), maxAgeMs, clusters };
 }
 

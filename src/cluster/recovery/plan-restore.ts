@@ -2,7 +2,7 @@ import { runOn } from '../../../machines/advice/wording.ts';
 import { lineagesAlongside, otherClustersOf } from '../../../machines/backup/copies.ts';
 import { currentLineage } from '../../../machines/backup/lineages.ts';
 import type { RestoreRequest } from '../../../machines/backup/planner/types.ts';
-import { undoneHistoryWarnings } from '../../../machines/backup/rollbacks.ts';
+import { isOfUndoneHistory, undoneHistoryWarnings } from '../../../machines/backup/rollbacks.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import {
   type E2dEntry,
@@ -57,6 +57,8 @@ export interface RestoreComparison {
   readonly isOfPast?: boolean;
   /** True if this snapshot is from the lineage that an operator's last restore replaced. */
   readonly undoesRestore?: boolean;
+  /** S35: true if a revert undid the snapshot's history, so that revisions are not comparable. */
+  readonly isUndone?: boolean;
   /** When the last change to replay was seen. Absent if no changes are replayed. */
   readonly changedAtMs?: number;
 }
@@ -109,6 +111,7 @@ export async function findRestoreTarget(
     ).includes(lineageOf(entry) ?? ''),
     otherClusters: otherClustersOf(entries, lineageOf(entry) ?? ''),
     isOfPast: isAncestorSnapshot(entry, entries, lineage),
+    isUndone: isOfUndoneHistory(entry, entries),
     undoesRestore: wasReplaced(entry, entries, lineage),
     latest: latestLineage(report.cluster, entries).lineage,
     warnings: [...plan.warnings, ...undoneHistoryWarnings(entry, entries), ...laterChanges],
@@ -157,7 +160,7 @@ export function needsLineageConfirmation({ mode, report, entry }: RestoreTarget)
  */
 export function discardedRangeOf(comparison: RestoreComparison): RevisionRange | null {
   const { report, position, entry, reached = 0 } = comparison;
-  if (entry.kind !== 'e2d') return null;
+  if (entry.kind !== 'e2d' || comparison.isUndone) return null;
   const { lineage, revision } = entry.record;
   if (lineage !== (report.cluster.lineage ?? lineage)) return null;
   if (position !== null && isBehind(position, entry.record)) return null;

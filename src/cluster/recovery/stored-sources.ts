@@ -1,6 +1,7 @@
 import { candidatesFor } from '../../../machines/backup/candidates.ts';
 import { lineagesSince } from '../../../machines/backup/lineages.ts';
 import type { Refusal, RestorePlan, RestorePoint } from '../../../machines/backup/planner/types.ts';
+import { undoneHistoryWarnings } from '../../../machines/backup/rollbacks.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { revisionReached } from '../../../machines/backup/stored-lineage.ts';
@@ -12,7 +13,7 @@ import type { StoredSource } from '../../../machines/recovery/rank-sources.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
-import { refusalToError } from '../backup/change-log/follow-plan.ts';
+import { checkedPlan, refusalToError } from '../backup/change-log/follow-plan.ts';
 import { nameOfPoint, parseRestoreRequest } from '../backup/change-log/point-names.ts';
 import type { BackupReader } from '../backup/listing/backup-reader.ts';
 import { findEntry } from '../backup/listing/find.ts';
@@ -92,7 +93,10 @@ export async function plannedSources(
   const isStored = lineage === null || hasLineage(backup.listing.entries, lineage);
   const requester = restoreTargetFor(isStored ? lineage : (parentLineage ?? lineage), backup);
   const planOf = (name: string, etcdVersion = requester.etcdVersion) =>
-    backup.plan(parseRestoreRequest(name, backup.listing.entries), { ...requester, etcdVersion });
+    checkedPlan(backup, {
+      request: parseRestoreRequest(name, backup.listing.entries),
+      seeker: { ...requester, etcdVersion },
+    });
   const latest = await planOf('latest', etcd.version ?? undefined);
   const [nearest] = latest.kind === 'refusal' ? latest.nearest : [];
   const best = nearest === undefined ? latest : await planOf(nameOfPoint(nearest));
@@ -122,7 +126,12 @@ export async function plannedSources(
     ...found,
     find: () => find(chosen.id),
     sourceOf,
-    warnings: [...found.warnings, ...plan.warnings, ...(await laterChangesWarnings(plan, backup))],
+    warnings: [
+      ...found.warnings,
+      ...plan.warnings,
+      ...undoneHistoryWarnings(plan.entry, backup.listing.entries),
+      ...(await laterChangesWarnings(plan, backup)),
+    ],
     givenUp: await pointsGivenUp(plan, backup, report),
   };
 }

@@ -38,10 +38,14 @@ export function pointName(point: RestorePoint, { lived, backup, seeker }: Search
 
 /** Returns what to pass as `--at` for a revision of the history that a plan is in. */
 export function nameOfValues(
-  { plan: { entry }, revision }: { readonly plan: RestorePlan; readonly revision: number },
+  {
+    plan: { entry, branch, rivals },
+    revision,
+  }: { readonly plan: RestorePlan; readonly revision: number },
   context: SearchContext,
 ): string {
-  return entry.kind === 'e2d' ? pointName({ entry, revision }, context) : String(revision);
+  const fork = rivals && { isForked: true as const, ...(branch && { branch }) };
+  return entry.kind === 'e2d' ? pointName({ entry, revision, ...fork }, context) : String(revision);
 }
 
 /** S26: the restore planner decides whether a point in time can be read. */

@@ -1,6 +1,7 @@
 import { basename, join } from 'node:path';
 import { words } from '../../../machines/advice/wording.ts';
 import type { WriteTimeRange } from '../../../machines/backup/change-log-segments.ts';
+import { undoneHistoryWarning } from '../../../machines/backup/rollbacks.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import type { OwnData } from '../../../machines/disk-facts.ts';
@@ -195,7 +196,12 @@ export class ManualRestore {
   }
 
   /** Returns the revisions after the snapshot that the local data is known to have, or null. */
-  leftBehind({ lineage, revision }: SnapshotFacts): RevisionRange | null {
+  leftBehind({
+    facts,
+    warnings,
+  }: Pick<FetchedRestore, 'facts' | 'warnings'>): RevisionRange | null {
+    if (warnings.includes(undoneHistoryWarning)) return null;
+    const { lineage, revision } = facts;
     const { identity, revision: to } = this.present;
     const isSame = lineage !== null && lineage === identity?.lineage;
     return isSame && to !== null && to > revision ? { from: revision + 1, to } : null;
@@ -235,7 +241,7 @@ export class ManualRestore {
       verifiedRevision,
       before: { lineage: identity?.lineage ?? null, clusterId: owner?.clusterId ?? null },
       after: { lineage: plan.id, clusterId: null, revision: null },
-      leftBehind: this.leftBehind(facts),
+      leftBehind: this.leftBehind({ facts, warnings }),
       freshSnapshot: null,
       movedAside: [],
       name,

@@ -1,3 +1,4 @@
+import { undoneHistoryWarning } from '../../../machines/backup/rollbacks.ts';
 import type { TakenSnapshot } from '../../../machines/backup/snapshot-facts.ts';
 import { isOwnData, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import type { BootstrapPlan, ClusterRecord, MemberStatus } from '../../../machines/facts.ts';
@@ -10,6 +11,8 @@ export interface ReceiptManagerDeps {
   readonly clock: Pick<Clock, 'wallTime'>;
   /** Reads the last revision of a lineage that can be restored. Null if there is none. */
   readonly backedUpTo?: (lineage: string) => Promise<number | null>;
+  /** Tells whether a restore point is of a history that a revert undid. */
+  readonly isUndone?: (name: string) => Promise<boolean>;
   /** Called if a receipt cannot be written. This does not fail the restore. */
   readonly onProblem: (message: string) => void;
 }
@@ -71,7 +74,9 @@ export class ReceiptManager {
     const { id, revision, replaces, isRebuild, copy } = snapshot;
     const kind = isRebuild ? 'rebuild' : replaces === undefined ? 'approve' : 'goBack';
     const safetySnapshot = kind === 'goBack' && coordinator === nodeId ? secured : null;
-    const discarded = coordinator === nodeId ? this.#discardedRevisions : null;
+    // S35: both histories use the same revision numbers, so a range would understate the loss.
+    const isUndone = this.#warnings.includes(undoneHistoryWarning);
+    const discarded = coordinator === nodeId && !isUndone ? this.#discardedRevisions : null;
     await this.#write({
       version: 1,
       kind,
@@ -140,7 +145,15 @@ export class ReceiptManager {
     const isKnown = leftBehind !== null || (kind === 'goBack' && source.lineage === before.lineage);
     const hasRange = isKnown && receipt.copy === undefined && discarded.from <= to;
     const range = hasRange ? { from: discarded.from, to } : leftBehind;
-    return { ...receipt, backedUpTo, lastRevision: to, leftBehind: range };
+    const isComparable = range !== null && !(await this.#isUndone(receipt));
+    return { ...receipt, backedUpTo, lastRevision: to, leftBehind: isComparable ? range : null };
+  }
+
+  /** Only the node that chose the restore point has the warning. */
+  async #isUndone({ warnings, source, leftBehind }: RestoreReceipt): Promise<boolean> {
+    if (warnings?.includes(undoneHistoryWarning)) return true;
+    if (leftBehind !== null) return false;
+    return (await this.#deps.isUndone?.(source.name).catch(() => true)) ?? false;
   }
 
   async #write(receipt: RestoreReceipt): Promise<void> {

@@ -1,3 +1,4 @@
+import { isOfUndoneHistory } from '../../../machines/backup/rollbacks.ts';
 import { areInSameHistory, snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import type { Bounds } from '../../adapters/object-stores/object-store.ts';
 import { deadline } from '../../base/clock/deadline.ts';
@@ -37,4 +38,15 @@ export async function restorableUpTo(
   const reading = open().then((store) => readBackupEnd(store, lineage, { signal }));
   const end = await Promise.race([reading, rejectOnAbort(signal)]);
   return end?.isRestorable ? end.revision : null;
+}
+
+/** S35: tells whether a revert undid the history of a restore point. Rejects if that takes long. */
+export async function isUndonePoint(
+  open: () => Promise<StoreView>,
+  name: string,
+): Promise<boolean> {
+  const signal = deadline(receiptTimeoutMs);
+  const listing = open().then(({ catalogue }) => catalogue.list({ signal }));
+  const { entries } = await Promise.race([listing, rejectOnAbort(signal)]);
+  return entries.some((entry) => name.startsWith(entry.id) && isOfUndoneHistory(entry, entries));
 }

@@ -142,7 +142,7 @@ function restoreWait(snapshot: NodeSnapshot): WaitReport | null {
   return { rule: 'S4', sentence: planStep.reason, ...lostCoordinatorAdvice(snapshot.context) };
 }
 
-const replaceFiles = 'Put the missing or damaged files back into the backup store.';
+const replaceFiles = 'If files are missing or damaged, put them back into the backup store.';
 
 /** S24: these errors show no missing or unreadable file. */
 const repairsByCode: Readonly<Record<string, Wording>> = {

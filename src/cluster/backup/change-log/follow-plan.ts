@@ -40,6 +40,16 @@ export async function requirePlan(backup: BackupReader, query: Query): Promise<R
   return outcome;
 }
 
+/** Like `BackupReader.plan`, for a caller that pins the point before `runWithPlan` sees it. */
+export async function checkedPlan(
+  backup: BackupReader,
+  query: Query,
+): Promise<RestorePlan | Refusal> {
+  const outcome = await backup.plan(query.request, query.seeker);
+  if (outcome.kind === 'refusal') return outcome;
+  return (await refuseDoubtfulEnd(outcome, backup, query)) ?? outcome;
+}
+
 /** These errors rule out one snapshot. An error of the backup store ends the restore (S1). */
 const unusableCodes = new Set([
   'E2D_SNAPSHOT_CORRUPT',
@@ -78,7 +88,8 @@ export async function runWithPlan<T>(
   for (;;) {
     const plan = await backup.plan(query.request, { ...seeker, unusable, brokenSegments });
     if (plan.kind === 'refusal') throw finalError(plan, query, failure, backup);
-    await refuseDoubtfulEnd(plan, backup, query);
+    const doubt = await refuseDoubtfulEnd(plan, backup, query);
+    if (doubt !== null) throw refusalToError(doubt, query);
     try {
       return await work(plan);
     } catch (error) {
@@ -108,19 +119,23 @@ function lastGoodRevisionOf(error: unknown): number {
  * S35: the planner learns of doubtful changes from a record that anyone can delete. Their segments
  * say so too, inside the encryption.
  */
-async function refuseDoubtfulEnd(plan: RestorePlan, backup: BackupReader, query: Query) {
+async function refuseDoubtfulEnd(
+  plan: RestorePlan,
+  backup: BackupReader,
+  query: Query,
+): Promise<Refusal | null> {
   const { entry, revision } = plan;
-  if (query.request.kind !== 'latest' || query.isReadOnly || plan.isDoubtful) return;
-  if (entry.kind !== 'e2d' || revision === null) return;
+  if (query.request.kind !== 'latest' || query.isReadOnly || plan.isDoubtful) return null;
+  if (entry.kind !== 'e2d' || revision === null) return null;
   const found = await findDigestOfChanges(plan, backup.proofs).catch((error: unknown) => {
     // The restore meets the same damage, and can then look for another plan.
     if (isEnvironmentError(error)) throw error;
   });
-  if (!found?.isDoubtful) return;
+  if (!found?.isDoubtful) return null;
   const verified = found.newest?.revision ?? entry.record.revision;
   const message = `Cannot restore the latest revision (${revision}): the changes after revision ${verified} are unverified, and may belong to another history.`;
   const nearest = [verified, revision].map((one) => ({ ...plan, entry, revision: one }));
-  throw refusalToError({ kind: 'refusal', reason: 'unverified', message, nearest }, query);
+  return { kind: 'refusal', reason: 'unverified', message, nearest };
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
 import type { History } from '../../../../machines/backup/histories.ts';
+import { contentsFor } from '../../../../machines/backup/planner/all-branches.ts';
 import type { RestorePlan } from '../../../../machines/backup/planner/types.ts';
 import { planFor, viewOf } from '../../../../machines/backup/planner/view.ts';
 import type { BackupReader, RestoreRequester } from '../listing/backup-reader.ts';
@@ -21,6 +22,6 @@ export function planBefore(
 ): RestorePlan | null {
   const previous = history.snapshots.find(({ record }) => record.revision < next);
   if (previous === undefined) return null;
-  const view = viewOf(history, backup.contents, backup.requester(seeker));
+  const view = viewOf(history, contentsFor(history, backup.contents), backup.requester(seeker));
   return planFor({ revision: next - 1, previous, preferred: undefined, isPinned: true }, view);
 }

@@ -1,5 +1,6 @@
 import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
-import type { History } from '../../../../machines/backup/histories.ts';
+import { type History, historyIndexAt } from '../../../../machines/backup/histories.ts';
+import { contentsFor } from '../../../../machines/backup/planner/all-branches.ts';
 import { changesAfter, type Gap } from '../../../../machines/backup/planner/changes.ts';
 import { newestIn } from '../../../../machines/backup/planner/runs.ts';
 import {
@@ -10,7 +11,9 @@ import {
 } from '../../../../machines/backup/planner/view.ts';
 import { isBefore, type PointInTime } from '../../../../machines/backup/point-in-time.ts';
 import { type E2dEntry, takenAtMs } from '../../../../machines/backup/snapshot-order.ts';
+import { E2dError } from '../../../base/errors/e2d-error.ts';
 import { snapshotKeyError } from '../../../base/errors/format-errors.ts';
+import { nameOfPoint } from '../change-log/point-names.ts';
 import type { LookupHints } from '../change-log/segments/key-index.ts';
 import type { BackupReader, RestoreRequester } from '../listing/backup-reader.ts';
 import { allKeys, type KeySelection } from './key-selection.ts';
@@ -19,6 +22,11 @@ import { allKeys, type KeySelection } from './key-selection.ts';
 export type UnreadChanges = Gap & { readonly missingKeyId?: string | null };
 
 type Step = { readonly kind: 'change'; readonly change: StoredRevision } | UnreadChanges;
+
+interface Reading {
+  readonly backup: BackupReader;
+  readonly seeker: RestoreRequester;
+}
 
 interface ChangeFilter extends Pick<LookupHints, 'isDeletionsOnly'> {
   readonly selection?: KeySelection;
@@ -30,22 +38,29 @@ interface ChangeFilter extends Pick<LookupHints, 'isDeletionsOnly'> {
 
 /**
  * Yields the changes of one history after a point, in order, and the gaps between them. `latest`
- * means after the newest snapshot. A point before the history means all of it.
+ * means after the newest snapshot. A point before the history means all of it. Throws
+ * `E2D_CHAIN_FORKED` if it has forked by `until`, unless it is one of `branchesSince`.
  */
 export async function* changesSince(
   since: PointInTime,
-  history: History,
-  { backup, seeker }: { readonly backup: BackupReader; readonly seeker: RestoreRequester },
+  whole: History,
+  { backup, seeker }: Reading,
   { selection = allKeys, until, ...hints }: ChangeFilter = {},
 ): AsyncGenerator<Step> {
+  const branches = await branchesSince(since, whole, { backup, seeker });
+  const [history = whole, ...others] = branches;
+  if (others.some(({ branch }) => (branch?.sharedUpTo ?? 0) < (until ?? Infinity)))
+    throw forkError(branches);
   const { snapshots, heir: next } = history;
-  // A snapshot's time has whole seconds, so one from the same second may be later than the point.
-  const earlier = since.kind === 'time' ? { ...since, timeMs: since.timeMs - 999 } : since;
-  const start = await listLogsSince(earlier, history, backup);
+  const start = await listLogsSince(beforeItsSecond(since), history, backup);
   if (start === undefined) return;
   const requester = backup.requester(seeker);
-  const { contents } = backup;
-  const after = Math.max(start.record.revision, since.kind === 'revision' ? since.revision : 0);
+  const contents = contentsFor(history, backup.contents);
+  const after = Math.max(
+    start.record.revision,
+    since.kind === 'revision' ? since.revision : 0,
+    history.branch?.sharedUpTo ?? 0,
+  );
   // The log before a snapshot of the same second may have only earlier changes. Without its key,
   // it counts as a gap and not as an error.
   const keyNeededAfter = snapshots.find((entry) => isBefore(entry, since))?.record.revision ?? 0;
@@ -76,6 +91,57 @@ export async function* changesSince(
       if (change.seen.toMs > sinceMs) yield { kind: 'change', change };
     }
   }
+}
+
+/** A snapshot's time has whole seconds, so one from the same second may be later than the point. */
+function beforeItsSecond(point: PointInTime): PointInTime {
+  return point.kind === 'time' ? { ...point, timeMs: point.timeMs - 999 } : point;
+}
+
+/** Returns the index of the first history with changes after a point; -1 if all began later. */
+export async function firstHistorySince(
+  since: PointInTime,
+  { lived, backup }: { readonly lived: readonly History[]; readonly backup: BackupReader },
+): Promise<number> {
+  let first = historyIndexAt(since, lived);
+  if (first < 0 || since.kind !== 'time') return first;
+  for (const [index, history] of [...lived.entries()].slice(first + 1)) {
+    if (!history.heir || isBefore(history.heir, beforeItsSecond(since))) break;
+    await listLogsSince(since, history, backup);
+    const segments = history.snapshots.flatMap(
+      ({ id }) => backup.contents.logs.get(id)?.listed ?? [],
+    );
+    if (segments.some(({ seenMs }) => seenMs + 1_000 > since.timeMs)) first = index;
+  }
+  return first;
+}
+
+/** S35: returns a history, or its branches if it has forked, to read from a point on. */
+export async function branchesSince(
+  since: PointInTime,
+  history: History,
+  { backup, seeker }: Reading,
+): Promise<readonly History[]> {
+  if (history.branch !== undefined) return [history];
+  // A writer that was reverted with its memory continues the log that it had then, however old.
+  if (history.heir?.record.lineage === history.lineage) await backup.listLogs(history.lineage);
+  await listLogsSince(beforeItsSecond(since), history, backup);
+  return (await backup.branches(history, seeker)).map((branch) => branch.history);
+}
+
+function forkError(branches: readonly History[]): E2dError {
+  const restorePoints = branches.flatMap(({ branch }) => branch?.end ?? []).map(nameOfPoint);
+  return new E2dError(
+    'Cannot search the change log: the backup has forked into histories that end at ' +
+      `${restorePoints.join(' and ')}.`,
+    {
+      code: 'E2D_CHAIN_FORKED',
+      restorePoints,
+      remedy:
+        'Find the revision with "e2d snapshot log --since 7d". Then pass one of those names ' +
+        'to --at, with that revision after the @.',
+    },
+  );
 }
 
 /**

@@ -5,7 +5,8 @@ import type {
 import { isBackupDamage } from '../../../../machines/backup/defects.ts';
 import type { DigestRange } from '../../../../machines/backup/digests.ts';
 import type { History } from '../../../../machines/backup/histories.ts';
-import { type Branch, branchesOf } from '../../../../machines/backup/planner/branches.ts';
+import { allBranchesOf } from '../../../../machines/backup/planner/all-branches.ts';
+import type { Branch } from '../../../../machines/backup/planner/branches.ts';
 import { livedHistories, planRestore } from '../../../../machines/backup/planner/plan-restore.ts';
 import { stateNameOf } from '../../../../machines/backup/planner/revision.ts';
 import type {
@@ -179,10 +180,13 @@ export class BackupReader {
     }
   }
 
-  /** Returns the branches in which a history ends. Its last logs must have been listed. */
+  /** Returns the branches that the listed logs of a history show, the oldest first. */
   async branches(history: History, requester: RestoreRequester): Promise<readonly Branch[]> {
     for (;;) {
-      const branches = branchesOf({ history, contents: this.contents }, this.requester(requester));
+      const branches = allBranchesOf(
+        { history, contents: this.contents },
+        this.requester(requester),
+      );
       if (!('kind' in branches)) return branches;
       await this.#read(branches);
     }

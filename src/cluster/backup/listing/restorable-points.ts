@@ -12,6 +12,7 @@ import {
   takenAtMs,
 } from '../../../../machines/backup/snapshot-order.ts';
 import { hasSnapshot } from '../../../../machines/backup/timeline.ts';
+import { checkedPlan } from '../change-log/follow-plan.ts';
 import { nameOfPlan, nameOfPoint } from '../change-log/point-names.ts';
 import { anyEtcdVersion, type BackupReader, type RestoreRequester } from './backup-reader.ts';
 import { continuedAfter, idOf, lastChangeMs, openHistories } from './continued-histories.ts';
@@ -218,7 +219,8 @@ async function pointsFor(
   backup: BackupReader,
   requester: RestoreRequester,
 ): Promise<readonly (RestorablePoint & { readonly isForked?: true })[]> {
-  const outcome = await backup.plan(request, { ...requester, mayFallBack: true });
+  const seeker = { ...requester, mayFallBack: true };
+  const outcome = await checkedPlan(backup, { request, seeker });
   const named = (point: RestorePoint) => ({ ...point, name: nameOfPoint(point) });
   const forked = (point: RestorablePoint) => ({ ...point, isForked: true }) as const;
   if (outcome.kind === 'plan') {

@@ -1,3 +1,4 @@
+import { keepingBranches } from '../../../../machines/backup/branch-retention.ts';
 import { ownAncestorsOf } from '../../../../machines/backup/copies.ts';
 import {
   agesOf,
@@ -9,7 +10,7 @@ import {
 } from '../../../../machines/backup/retention.ts';
 import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
 import { parseSnapshotId, utcSeconds } from '../../../../machines/backup/snapshot-id.ts';
-import { snapshotsByLineage } from '../../../../machines/backup/snapshot-order.ts';
+import { latestHistory, snapshotsByLineage } from '../../../../machines/backup/snapshot-order.ts';
 import type {
   Bounds,
   ObjectStore,
@@ -25,7 +26,7 @@ import {
   withLaterChanges,
 } from '../change-log/segments/list-change-logs.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
-import { BackupReader } from '../listing/backup-reader.ts';
+import { anyEtcdVersion, BackupReader } from '../listing/backup-reader.ts';
 import { metaKey, recordKey, UPLOAD_MARKER_FILE, uploadMarkerSchema } from '../listing/layout.ts';
 import { ObjectReader } from '../listing/object-reader.ts';
 import type { Catalogue, Listing } from '../listing/read-catalogue.ts';
@@ -194,7 +195,7 @@ async function planPruning(
   // Only its change log shows that another copy of `e2d backup` is still running.
   const ancestors = prunedAncestors(retention);
   await backup.readTimes(segmentsToRead(retention));
-  const planned = planRetention({ ...retention, times: backup.contents.times });
+  const planned = await planWithForks({ ...retention, times: backup.contents.times }, backup);
   // A restore test also replays the change log.
   const plan = { ...planned, unchained: planned.unchained.filter((id) => id !== underTestId) };
   const isWaiting =
@@ -209,6 +210,26 @@ async function planPruning(
     ancestors,
     problems: [...listing.problems, ...(isWaiting ? [waiting] : [])],
   };
+}
+
+/** Looking for a fork costs downloads, so only the histories that would lose something are read. */
+async function planWithForks(request: RetentionRequest, backup: BackupReader) {
+  let plan = planRetention(request);
+  const pruned = plan.verdicts.filter(({ keep }) => !keep).map(({ id }) => id);
+  const affected = new Set([...pruned, ...plan.unchained]);
+  for (const [lineage, snapshots] of snapshotsByLineage(request.entries)) {
+    for (let rest = snapshots; rest.length > 0; ) {
+      const history = { lineage, snapshots: latestHistory(rest) };
+      rest = rest.slice(history.snapshots.length);
+      if (!history.snapshots.some(({ id }) => affected.has(id))) continue;
+      const branches = await backup.branches(history, {
+        lineages: [],
+        etcdVersion: anyEtcdVersion,
+      });
+      plan = keepingBranches(plan, branches, request);
+    }
+  }
+  return plan;
 }
 
 /** Selects the removals that connect an ancestor to its child, in the order to carry them out. */

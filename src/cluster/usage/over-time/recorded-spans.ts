@@ -1,5 +1,6 @@
 import { defectOf } from '../../../../machines/backup/defects.ts';
-import { type History, historyIndexAt } from '../../../../machines/backup/histories.ts';
+import type { History } from '../../../../machines/backup/histories.ts';
+import { contentsFor } from '../../../../machines/backup/planner/all-branches.ts';
 import { rangesOf } from '../../../../machines/backup/planner/ranges.ts';
 import { rangesAfter } from '../../../../machines/backup/planner/runs.ts';
 import type { ChangeRange } from '../../../../machines/backup/planner/types.ts';
@@ -9,7 +10,12 @@ import { gapAfter } from '../../../../machines/backup/timeline.ts';
 import { largest } from '../../../../machines/largest.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import { planBefore } from '../../backup/key-history/before-changes.ts';
-import { listLogsSince, missingKeyError } from '../../backup/key-history/changes-since.ts';
+import {
+  branchesSince,
+  firstHistorySince,
+  listLogsSince,
+  missingKeyError,
+} from '../../backup/key-history/changes-since.ts';
 import type { BackupReader, RestoreRequester } from '../../backup/listing/backup-reader.ts';
 import type { Gap } from './types.ts';
 
@@ -44,9 +50,10 @@ export interface RecordedSpan extends Period {
 export async function recordedSpans(period: Period, timeline: Timeline): Promise<RecordedSpan[]> {
   const { backup, lived } = timeline;
   const since = { kind: 'time', timeMs: period.fromMs } as const;
-  const index = historyIndexAt(since, lived);
-  const histories = lived.slice(0, index < 0 ? undefined : index + 1).reverse();
-  const requester = backup.requester(timeline.seeker);
+  const index = await firstHistorySince(since, timeline);
+  const histories: History[] = [];
+  for (const history of lived.slice(0, index < 0 ? undefined : index + 1).reverse())
+    for (const branch of await branchesSince(since, history, timeline)) histories.push(branch);
   for (const history of histories) {
     const start = await listLogsSince(since, history, backup);
     for (const entry of history.snapshots.slice(0, start && history.snapshots.indexOf(start) + 1))
@@ -56,10 +63,10 @@ export async function recordedSpans(period: Period, timeline: Timeline): Promise
   let reason: Gap['reason'] = index < 0 ? 'before-first-backup' : 'not-recorded';
   // Revisions grow from one restore to the next, so only the spans in between can overlap.
   let sinceRestore: RecordedSpan[] = [];
-  for (const history of histories) {
+  for (const [at, history] of histories.entries()) {
     const gap = gapAfter(history, backup.contents.logs);
     const endsInRestore = gap?.hides === 'restore';
-    for (const range of rangesOf(history, backup.contents, requester)) {
+    for (const range of ownRanges(history, timeline)) {
       const { fromRevision, toRevision, fromMs } = range;
       // S33: the original of a copy keeps running.
       if (range.isUndated || (endsInRestore && fromMs > gap.toMs)) continue;
@@ -68,11 +75,26 @@ export async function recordedSpans(period: Period, timeline: Timeline): Promise
       sinceRestore = append({ ...span, gapBefore: reason }, sinceRestore);
       reason = 'not-recorded';
     }
-    if (!endsInRestore) continue;
+    const endsInRevert = history.branch !== undefined && histories[at + 1]?.branch !== undefined;
+    if (!endsInRestore && !endsInRevert) continue;
     spans.push(...sinceRestore);
     [sinceRestore, reason] = [[], 'new-lineage'];
   }
   return [...spans, ...sinceRestore];
+}
+
+/** S35: the writes from before a fork count only in its first branch. */
+function ownRanges(history: History, { backup, seeker }: Timeline) {
+  const contents = contentsFor(history, backup.contents);
+  const shared = history.branch?.sharedUpTo ?? 0;
+  return rangesOf(history, contents, backup.requester(seeker)).flatMap((range) => {
+    if (range.fromRevision > shared) return range;
+    const next = history.snapshots
+      .flatMap(({ id }) => contents.logs.get(id)?.segments ?? [])
+      .find(({ first, last }) => first <= shared + 1 && shared < last);
+    const fromMs = Math.max(range.fromMs, next?.seenMs ?? 0);
+    return range.toRevision > shared ? { ...range, fromRevision: shared, fromMs } : [];
+  });
 }
 
 /** The planner skips a snapshot that it cannot use, which would look like a gap in the log. */
@@ -107,7 +129,11 @@ export function rangesToRead(
   sinceMs: number,
   { backup, seeker }: Timeline,
 ): readonly ChangeRange[] {
-  const { runs } = viewOf(span.history, backup.contents, backup.requester(seeker));
+  const { runs } = viewOf(
+    span.history,
+    contentsFor(span.history, backup.contents),
+    backup.requester(seeker),
+  );
   // A segment's name has whole seconds.
   const earlier = runs
     .flatMap(({ chain }) => chain.segments)

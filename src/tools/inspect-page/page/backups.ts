@@ -1,7 +1,7 @@
 import { capitalize } from '../../../../machines/capitalize.ts';
 // The backup section: a verdict, and a timeline of the ranges that can be restored.
 
-import type { BackupRanges, BackupSummary } from '../protocol.ts';
+import type { BackupRanges, BackupSummary, RestorableRange } from '../protocol.ts';
 import { type Content, element } from './elements.ts';
 import { duration, utcTime } from './format-text.ts';
 import { type Span, spansOf } from './range-spans.ts';
@@ -64,9 +64,13 @@ export function rangeTable(result: BackupRanges | null): Content {
           element('td', utcTime(fromMs)),
           element('td', utcTime(toMs)),
           element('td', duration(toMs - fromMs)),
-          element('td', range === null ? '–' : `${range.fromRevision} to ${range.toRevision}`),
+          element('td', range === null ? '–' : revisionsOf(range)),
           element('td.mono', range?.lineage ?? '–'),
         ),
       ),
   );
+}
+
+function revisionsOf({ fromRevision, toRevision, branch }: RestorableRange): string {
+  return `${fromRevision} to ${toRevision}${branch ? ` of branch ${branch}` : ''}`;
 }

@@ -1,8 +1,13 @@
 import { expect, test } from 'vitest';
 import { renderApproval } from '../../../../src/cli/restore/preview.ts';
 import { pointInsteadOfLatest } from '../../../../src/cluster/backup/listing/restorable-points.ts';
-import { findRestoreTarget } from '../../../../src/cluster/recovery/plan-restore.ts';
+import {
+  discardedRangeOf,
+  findRestoreTarget,
+} from '../../../../src/cluster/recovery/plan-restore.ts';
+import { plannedSources } from '../../../../src/cluster/recovery/stored-sources.ts';
 import { BackupFixture } from '../../../support/built-backup.ts';
+import { ForkedBackup } from '../../../support/forked-backup.ts';
 import { SharedStore } from '../../../support/shared-store.ts';
 import { surveying } from '../../cli/status-example.ts';
 
@@ -58,4 +63,28 @@ test('S33: the preview says whose snapshot it is, and names the other cluster', 
   expect(await previewOf({ kind: 'latest', from: store.copy.id })).toMatch(
     /ANOTHER CLUSTER.* b1 at/,
   );
+});
+
+test('S35: a recovery asks about an unverified end whose record is lost', async () => {
+  const store = new ForkedBackup();
+  const base = store.snapshotOf('ab');
+  await store.write(base, 'ab|c');
+  await store.write(base, 'abc|d', 'unverified');
+  await store.lose(store.objects.keys.find((key) => key.includes('unverified')) ?? '');
+  const report = { ...surveying, cluster: { ...surveying.cluster, lineage: base.lineage } };
+  const query = { report, identity: null, named: null, nowMs: 0 };
+  expect((await plannedSources(await store.reader(), query)).refusal).toMatchObject({
+    code: 'E2D_CHAIN_UNVERIFIED',
+    restorePoints: [`${base.id}@3`, `${base.id}@4`],
+  });
+});
+
+test('S35: no range of revisions describes the loss for an undone history', async () => {
+  const store = new ForkedBackup();
+  const { id, lineage } = store.snapshotOf('abc');
+  store.snapshotOf('axyzw', { ordinal: 1 });
+  const report = { ...surveying, cluster: { ...surveying.cluster, lineage } };
+  const node = { report, mode: 'goBack', askPosition: async () => null } as const;
+  const target = await findRestoreTarget({ kind: 'snapshot', id }, await store.reader(), node);
+  expect(discardedRangeOf(target)).toBeNull();
 });

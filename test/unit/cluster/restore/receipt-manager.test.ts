@@ -163,6 +163,16 @@ test('S35: the receipt for an undone history gives up all writes since the rever
   await manager.begin({ ...installed(), verifiedRevision: 800 });
   const { receipt, path } = (await manager.read('l1')) ?? expect.unreachable();
   const text = renderReceipt(receipt, path);
+  expect(receipt.leftBehind).toBeNull();
   expect(text).toMatch(/kept .*revision 800.*of the history that a revert undid/);
   expect(text).toMatch(/discarded +all writes since that revert/);
+});
+
+test('S35: no other node names a range for an undone history', async () => {
+  const clock = { wallTime: () => new Date(0) };
+  const store = { backedUpTo: async () => 900, isUndone: async () => true };
+  const other = new ReceiptManager({ stateDir, clock, onProblem: expect.fail, ...store });
+  await other.begin({ ...installed(), nodeId: 'n-2', verifiedRevision: 800 });
+  await other.conclude(record, { clusterId: 'c1', revision: 1_000_000_800 });
+  expect((await other.read('l1'))?.receipt).toMatchObject({ backedUpTo: 900, leftBehind: null });
 });

@@ -241,6 +241,20 @@ test('S35: a later raft term with an earlier revision is a fork', async () => {
   expect((await question()).states).toEqual(['abcx', 'abcdefg']);
 });
 
+test.each([{ raftTerm: 99 }, { raftIndex: 999 }])(
+  'S35: branches without a common revision are told apart by %o',
+  async (position) => {
+    const { store, question } = await trunk();
+    store.snapshotOf('abcdefg');
+    store.snapshotOf('abcx', position);
+    store.snapshotOf('abcxy', position);
+    expect(await question()).toMatchObject({
+      code: 'E2D_CHAIN_FORKED',
+      states: ['abcxy', 'abcdefg'],
+    });
+  },
+);
+
 test('S35: the ordinal after an unreadable snapshot also settles a fork', async () => {
   const built = await trunk();
   const { store, base } = built;

@@ -187,3 +187,11 @@ test('missing revisions are a gap however short it is, and the usual delay is no
   expect(gapsOf(usage)).toEqual(['4 to 4 not-recorded', '5 to 5.5 after-last-backup']);
   expect(renderOverTime(usage).filter((line) => line.startsWith('Gap:'))).toHaveLength(1);
 });
+
+test('a write in the second in which the next lineage began is counted', async () => {
+  const parent = { lineage: 'oak', snapshotId: oak.id, revision: 10 };
+  const next = taken(3, 'elm', 1_000_000_010, { parent });
+  const { store, read } = await backupOf([oak, {}], [next, writesAt(5)]);
+  await storeWrites(store, [[3.5, 3.5]]);
+  expect((await read(3.25, 5, 'elm')).total).toMatchObject({ writes: 2 });
+});
