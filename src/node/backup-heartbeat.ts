@@ -56,7 +56,7 @@ export class BackupHeartbeat {
       say`cannot call ${option('heartbeat-url')}: ${failure}. The backup is not affected`;
     if (warning === this.#warning) return intervalMs;
     this.#warning = warning;
-    if (warning === null)
+    if (failure === null)
       log.info(say`Calling ${option('heartbeat-url')} every 30s, because the backup is healthy.`);
     else
       log.warn(

@@ -127,7 +127,7 @@ class Source {
       listedAddress === undefined
         ? null
         : say`${this.#method.name} lists this ${machine} as ${listedAddress}, but the node advertises ` +
-          say`${advertisedHost}: set the correct address with ${option('host')}`;
+          say`${advertisedHost ?? access.own}: set the correct address with ${option('host')}`;
     if (addressWarning !== null && addressWarning !== this.addressWarning)
       log.warn(`${addressWarning}.`);
     this.addressWarning = addressWarning;

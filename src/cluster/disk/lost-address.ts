@@ -21,7 +21,7 @@ export function lostAddressFinder(
     const address = await findMissingAddress();
     missingSinceMs = address === null ? null : (missingSinceMs ?? clock.nowMs());
     const isLost = missingSinceMs !== null && clock.nowMs() - missingSinceMs >= lostAfterMs;
-    return isLost
+    return isLost && address !== null
       ? say`the address ${address} has been missing from this ${machine} for a minute`
       : null;
   };
