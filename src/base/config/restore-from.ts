@@ -33,7 +33,9 @@ export async function decideRestoreFrom(
     optionLabel(name, origins),
   );
   if (!origins.has('restore-from') && point !== 'latest')
-    problems.push(say`${optionLabel('restore-point', origins)} also needs ${option('restore-from')}.`);
+    problems.push(
+      say`${optionLabel('restore-point', origins)} also needs ${option('restore-from')}.`,
+    );
   if (isTime(point) && Number.isNaN(Date.parse(point)))
     problems.push(`${pointLabel} ${point} is not a valid time.`);
   if (given === undefined) return null;
