@@ -59,6 +59,7 @@ export const rules = {
   S34: 'Encryption is never dropped by omission.',
   S35: 'A restore is checked against what etcd held.',
   S36: 'Watching etcd does not stop it.',
+  S37: 'Following the advice of e2d never deletes an application’s keys without a preview.',
 } as const;
 
 export type RuleId = keyof typeof rules;

@@ -102,8 +102,6 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/operations/upgrade-e2d.md: Upgrade e2d': 'test/integration/packaging upgrades the package',
   'docs/operations/upgrade-etcd.md: Upgrade or downgrade etcd':
     'downloads etcd; test/integration/lifecycle/version-walks.test.ts changes versions',
-  'docs/operations/usage-over-time.md: See who keeps writing to etcd':
-    'test/integration/cluster/usage/over-time.test.ts does the same',
   'docs/operations/usage.md: See what fills etcd':
     'test/integration/cluster/usage and test/integration/tools/usage-page.test.ts do the same',
   'docs/operations/wal-disk.md: Put the WAL on its own disk':

@@ -32,6 +32,7 @@ import { shutdownGuards } from './shutdown-guards.ts';
 import { sizeGuards } from './size-guards.ts';
 import { splitGuards } from './split-guards.ts';
 import { undoneRestoreGuards } from './undone-restore-guards.ts';
+import { usageGuards } from './usage-guards.ts';
 import { verificationGuards } from './verification-guards.ts';
 import { versionGuards } from './version-guards.ts';
 import { wiringGuards } from './wiring-guards.ts';
@@ -59,6 +60,7 @@ export const guards: readonly Guard[] = [
   ...forkGuards,
   ...gateGuards,
   ...hashingGuards,
+  ...usageGuards,
   ...corpusGuards,
   ...sizeGuards,
   ...helmUpgradeGuards,

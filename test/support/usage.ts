@@ -16,7 +16,7 @@ export async function usageOf(...args: readonly string[]): Promise<UsageJson> {
 /** Runs lines as an operator would paste them. None may use etcdctl's default address. */
 export async function paste(lines: readonly string[], variables: NodeJS.ProcessEnv = {}) {
   expect(variables['ETCDCTL_ENDPOINTS'] ?? lines[0]).toMatch(
-    /^((export )?ETCDCTL_ENDPOINTS=)?https?:\/\/127\./,
+    /^((export |alarms=\$\()?ETCDCTL_ENDPOINTS=)?https?:\/\/127\./,
   );
   const env = { PATH: `${process.env['E2D_ETCD_BIN_DIR']}:${process.env['PATH']}`, ...variables };
   await promisify(execFile)('sh', ['-ec', lines.join('\n')], { env });

@@ -1,82 +1,127 @@
-import type { Advice } from '../../cluster/usage/report.ts';
+import { say } from '../../base/errors/say.ts';
+import { defaultQuotaBytes } from '../../cluster/usage/advise.ts';
+import type { Advice, Step } from '../../cluster/usage/report.ts';
 import { formatSize } from '../output/amounts.ts';
-import { commandOf, contextPlaceholder, type Reach, urlPlaceholder } from './advice-commands.ts';
-import { keysText, type UsageReport } from './sections.ts';
+import {
+  commandsOf,
+  contextPlaceholder,
+  memberPlaceholder,
+  type Reach,
+  urlPlaceholder,
+} from './advice-commands.ts';
+import { describeCause, lastingFix } from './cause-texts.ts';
+import type { UsageReport } from './sections.ts';
 
-interface AdviceText {
-  readonly sentences: readonly string[];
-  readonly commands: readonly string[];
+interface Paragraph {
+  readonly text: string;
+  readonly commands?: readonly string[];
 }
 
-/** Describes what helps most. If that is a deletion, it adds the best step that loses no data. */
-export function adviceTexts(report: UsageReport, reach: Reach): AdviceText[] {
-  const [best] = report.advice;
-  const milder = report.advice
-    .filter(({ group }) => group === null)
-    .sort((a, b) => b.freesBytes - a.freesBytes);
-  const shown = best === undefined ? [] : [best, ...(best.group ? milder.slice(0, 1) : [])];
-  const texts = shown.map((one) => ({
-    sentences: sentencesOf(one, one === best ? 'What helps most' : 'Without deleting', report),
-    commands: one.steps.map((step) => commandOf(step, reach)),
-  }));
-  const sentences = closingSentences(shown, reach, report);
-  return sentences.length === 0 ? texts : [...texts, { sentences, commands: [] }];
-}
+/** etcd warns at its start about a larger quota. */
+const maxSuggestedQuotaBytes = 8 * 2 ** 30;
+const placeholders = {
+  [urlPlaceholder]: 'a client URL of the cluster that this database came from',
+  [memberPlaceholder]: 'the client URL of each remaining member in turn, the leader last',
+  [contextPlaceholder]: 'the kubectl context of this cluster',
+};
 
-function sentencesOf(advice: Advice, label: string, report: UsageReport): string[] {
-  const { action, group, freesBytes, needsOwner } = advice;
-  const frees = `about ${formatSize(freesBytes)}`;
-  if (group !== null) {
-    const { kubernetes, source } = report;
-    const isObject = kubernetes !== null && group.prefix.startsWith(`${kubernetes.root}/`);
-    const owner = isObject ? 'with kubectl' : 'through the application that wrote them';
-    return [
-      `${label}: delete keys. The largest group is ${group.name}.`,
-      `Deleting its ${keysText(group)} frees ${frees}. Take a snapshot first, and keep what you need.`,
-      ...(source.kind === 'cluster'
-        ? []
-        : ['These numbers are from the past. A deletion also removes newer keys.']),
-      ...(needsOwner ? [`Delete them ${owner}, and then run:`] : []),
-    ];
-  }
-  if (action === 'disarm') return [`${label}: clear the NOSPACE alarm, which blocks writes.`];
-  const scope = report.prefix === '' ? '' : ' in the whole database';
-  if (action === 'defragment') {
-    return [`${label}: defragment. That frees ${frees}${scope}, and blocks one member at a time.`];
-  }
+/** Returns the cause, the steps that make room, and the lasting fix. */
+export function adviceTexts(report: UsageReport, reach: Reach): Paragraph[] {
+  const steps = report.advice
+    .flatMap((advice) => advice.steps.map((step) => ({ advice, step })))
+    .map(({ advice, step }, index) => ({
+      text: `${index + 1}. ${describeStep(step, advice, report, reach)}`,
+      commands: commandsOf(step, reach),
+    }));
+  const commands = steps.flatMap((step) => step.commands).join('\n');
+  const replacements = Object.entries(placeholders)
+    .filter(([placeholder]) => commands.includes(placeholder))
+    .map(([placeholder, meaning]) => ({ text: `Replace ${placeholder} with ${meaning}.` }));
+  const isOrdinary = steps.length === 0 && report.cause.kind === 'live-data';
+  const label = steps.length === 0 ? 'If it keeps growing' : 'Lasting fix';
   return [
-    `${label}: compact, then defragment. That frees ${frees}${scope}.`,
-    `Compaction discards the history before revision ${report.revision}, so slow watchers must list again.`,
-    'Defragmentation blocks one member at a time.',
+    { text: describeCause(report) },
+    { text: [describeSize(report), ...verdictOf(report)].join(' ') },
+    ...steps,
+    ...replacements,
+    ...(isOrdinary ? [] : [{ text: `${label}: ${lastingFix(report)}` }]),
   ];
 }
 
-function closingSentences(shown: readonly Advice[], reach: Reach, report: UsageReport): string[] {
-  const { prefix, isFull, hasCorruptAlarm } = report;
-  const steps = shown.flatMap((one) => one.steps);
-  const deletion = prefix === '' ? 'single deletion' : 'deletion with this prefix';
+function describeSize({ databaseBytes, quotaBytes, isFull, source }: UsageReport): string {
+  if (source.isRebuilt) {
+    return (
+      "It was rebuilt from the change log, so the cluster's old revisions, free pages, unused " +
+      'leases, alarms and quota are unknown. For those, read the running cluster.'
+    );
+  }
+  const size = `The database uses ${formatSize(databaseBytes)}`;
+  if (quotaBytes !== null) {
+    const percent = Math.round((100 * databaseBytes) / quotaBytes);
+    return `${size} of its ${formatSize(quotaBytes)} quota (${percent || 'under 1'}%).`;
+  }
+  const assumed = isFull ? 'this size' : `etcd's default of ${formatSize(defaultQuotaBytes)}`;
+  return `${size}. Its quota is unknown, so e2d assumes ${assumed}.`;
+}
+
+function verdictOf(report: UsageReport): string[] {
+  const { advice, source, isFull, backedUpRevision, revision, cause } = report;
+  if (report.hasCorruptAlarm) {
+    return ['etcd has a CORRUPT alarm. Find its cause first, and do not clear any alarm.'];
+  }
+  const isHistory = cause.kind === 'old-revisions' || cause.kind === 'rewritten-key';
+  const awaitsBackup = isHistory && (backedUpRevision ?? revision) < revision;
+  const isLive = source.kind === 'cluster';
   const sentences: (readonly [applies: boolean, text: string])[] = [
+    [advice.length === 0 && !source.isRebuilt && !awaitsBackup, 'Nothing needs to be done.'],
+    [isFull && isLive, 'etcd rejects writes.'],
+    [isFull && source.isLocalNode === true, 'e2d also tries to free space automatically.'],
+    [advice.length > 0 && !isLive, 'The cluster may have changed since.'],
     [
-      shown.every(({ action }) => action === 'disarm'),
-      `No compaction, defragmentation or ${deletion} would free much space.`,
+      awaitsBackup,
+      `The backup has reached revision ${backedUpRevision} of ${revision}. ` +
+        'To compact the later revisions, run this command again once it has them.',
     ],
-    [
-      steps.length > 0 && reach.url === null,
-      `Replace ${urlPlaceholder} with a client URL of the cluster that this database came from.`,
-    ],
-    [
-      steps.some((step) => step.kind === 'delete' && step.program === 'kubectl'),
-      `Replace ${contextPlaceholder} with the kubectl context of this cluster.`,
-    ],
-    [
-      reach.e2dDefrag === null && steps.some(({ kind }) => kind === 'defragment'),
-      'Do not run "defrag --cluster" through a tunnel: it uses the URLs that the members advertise.',
-    ],
-    [
-      isFull && hasCorruptAlarm,
-      'etcd also has a CORRUPT alarm. Find its cause first: "etcdctl alarm disarm" clears both.',
-    ],
-    [isFull, "If the NOSPACE alarm returns, delete keys or raise etcd's --quota-backend-bytes."],
   ];
   return sentences.flatMap(([applies, text]) => (applies ? [text] : []));
+}
+
+function describeStep(step: Step, advice: Advice, report: UsageReport, reach: Reach): string {
+  const frees = `frees about ${formatSize(advice.freesBytes)}`;
+  switch (step.kind) {
+    case 'raise-quota':
+      return describeQuota(step.bytes, report, reach);
+    case 'compact': {
+      const backup =
+        report.backedUpRevision === null
+          ? 'If you have a continuous backup, first check that it has reached this revision.'
+          : 'The backup has reached this revision.';
+      return `Compact to revision ${step.revision}. Slow watchers must list again. ${backup}`;
+    }
+    case 'defragment':
+      return (
+        `Defragment one member at a time, which ${frees}. ` +
+        'That member is blocked meanwhile, so all others must be healthy.'
+      );
+    case 'disarm':
+      return 'Clear the NOSPACE alarm. This line does nothing if etcd has a CORRUPT alarm.';
+    case 'delete':
+      return `Optionally, delete these Events before they expire. A later compaction ${frees}.`;
+  }
+}
+
+function describeQuota(bytes: number, report: UsageReport, { onNode }: Reach): string {
+  const flag = { name: 'quota-backend-bytes', value: bytes };
+  // A full database also rejects the write of a cluster-wide setting.
+  const withE2d = report.isFull
+    ? say`${{ action: 'add-etcd-flag', ...flag }}`
+    : say`run "${{ action: 'etcd-flag-command', ...flag }}"`;
+  const how = onNode === null ? `restart etcd with --${flag.name}=${bytes}` : onNode(withE2d);
+  const size = formatSize(bytes);
+  return [
+    `Raise the quota to ${size}${report.quotaBytes === null ? ', if it is lower' : ''}: ${how}.`,
+    `Only one member may restart at a time. Each then needs up to ${size} of memory for the database,`,
+    `and ${formatSize(2 * bytes)} of disk space to defragment it.`,
+    ...(bytes > maxSuggestedQuotaBytes ? ['etcd suggests at most 8 GiB.'] : []),
+  ].join(' ');
 }

@@ -14,7 +14,7 @@ import { time } from '../snapshot/point-in-time-flags.ts';
 
 export const usageCommand: Command = {
   words: ['usage'],
-  summary: 'show what fills any etcd, and what would free the most space',
+  summary: 'show what fills any etcd, and how to make room safely',
   printsData: true,
   onlyReads: 'any-cluster',
   flags: {

@@ -56,8 +56,9 @@ export function readBackupPoint<T>(
         progress.end();
         printWarnings([...plan.warnings, ...warnings], invocation);
         const source = { kind: 'backup', name: nameOfPlan(plan), isRebuilt } as const;
+        const file = { path, isVerified: true, backedUpRevision: plan.revision };
         // `runWithPlan` would take a failed analysis as proof that a restore fails too.
-        return Promise.allSettled([read(source, { path, isVerified: true })]);
+        return Promise.allSettled([read(source, file)]);
       }),
     );
     if (outcome.status === 'rejected') throw outcome.reason;

@@ -24,7 +24,7 @@ const gapReasons: Readonly<Record<Gap['reason'], string>> = {
 
 /** Returns the lines of `e2d usage --since`. */
 export function renderOverTime(usage: UsageOverTime): string[] {
-  const { total, groups, busiestKeys, timeline } = usage;
+  const { total, kinds, groups, busiestKeys, timeline } = usage;
   const gaps = usage.gaps.filter((gap) => total === null || !isUsualDelay(gap));
   const heading = `Writes from ${describeTimes(usage)}`;
   if (total === null) {
@@ -38,6 +38,11 @@ export function renderOverTime(usage: UsageOverTime): string[] {
     `Total:    ${describeTotal(total)}${gaps.some(hidesWrites) ? ' (gaps not counted)' : ''}`,
     ...timelineLines(timeline),
     ...gapLines(gaps),
+    ...writerLines(total),
+    ...section(
+      'BUSIEST KINDS',
+      kinds.map((kind) => [kind.name, kind]),
+    ),
     ...section(
       'BUSIEST GROUPS',
       groups.map((group) => [group.name, group]),
@@ -53,6 +58,14 @@ export function renderOverTime(usage: UsageOverTime): string[] {
       ? ['Very many keys were deleted. One that was created again may show too few writes.']
       : []),
   ];
+}
+
+function writerLines({ likelyWriters }: Activity): string[] {
+  const rows = likelyWriters
+    .slice(0, maxRows)
+    .map(({ name, writes }) => [formatCount(writes).padStart(numberColumns), name]);
+  const header = ['WRITES'.padStart(numberColumns), 'LIKELY WRITERS'];
+  return rows.length === 0 ? [] : ['', ...table(header, rows)];
 }
 
 /** Even a healthy backup is a moment behind. */

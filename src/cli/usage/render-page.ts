@@ -32,8 +32,8 @@ export function renderPage(
   const hash = createHash('sha256').update(script).digest('base64');
   const policy = `default-src 'none'; script-src 'sha256-${hash}'; style-src 'unsafe-inline'`;
   // The page is read on other machines, where the same address or node can be another cluster.
-  const advice = adviceTexts(report, unknownReach).flatMap(({ sentences, commands }) => [
-    tag('p', sentences.join(' ')),
+  const advice = adviceTexts(report, unknownReach).flatMap(({ text, commands = [] }) => [
+    tag('p', text),
     ...(commands.length > 0 ? [tag('pre', commands.join('\n'))] : []),
   ]);
   return [
@@ -45,12 +45,12 @@ export function renderPage(
     '<title>What fills etcd</title>',
     `<style>${style}</style>`,
     '<h1>What fills etcd</h1>',
+    ...advice,
+    '<h2>Size</h2>',
     ...[headline(report), `Created at ${utcSeconds(createdAtMs)}.`, ...notes(report)].map((text) =>
       tag('p', text),
     ),
     ...renderParts(report),
-    '<h2>Advice</h2>',
-    ...advice,
     '<h2>Keys by prefix</h2>',
     '<nav id="path"></nav>',
     '<div id="treemap" role="img" aria-label="Treemap. The tables below have its sizes."></div>',

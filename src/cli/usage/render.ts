@@ -9,6 +9,7 @@ import { headline, notes, partsOf, sectionsOf, type UsageReport } from './sectio
 const oneScreen = { groups: 5, kinds: 3, namespaces: 0, keys: 3 };
 const drilledDown = { ...oneScreen, groups: 10, keys: 5 };
 const numberColumns = 10;
+const maxColumns = 100;
 
 export function renderUsage(report: UsageReport, reach: Reach): string {
   const parts = partsOf(report).map(
@@ -19,6 +20,10 @@ export function renderUsage(report: UsageReport, reach: Reach): string {
   const aligned = (row: readonly string[]) =>
     row.map((cell, at) => (at === row.length - 1 ? cell : cell.padStart(numberColumns)));
   const blocks = [
+    adviceTexts(report, reach).flatMap(({ text, commands = [] }) => [
+      ...wrapSentences(text),
+      ...commands.map((line) => `  ${line}`),
+    ]),
     [headline(report), ...parts],
     notes(report),
     ...sectionsOf(report, report.prefix === '' ? oneScreen : drilledDown).map(({ header, rows }) =>
@@ -26,13 +31,21 @@ export function renderUsage(report: UsageReport, reach: Reach): string {
     ),
     drillDownHint(report),
     report.overTime ? renderOverTime(report.overTime) : [],
-    ...adviceTexts(report, reach).map(({ sentences, commands }) => [
-      ...sentences,
-      ...commands.map((line) => `  ${line}`),
-    ]),
   ];
   const texts = blocks.filter((lines) => lines.length > 0);
   return `${texts.map((lines) => lines.map(sanitize).join('\n')).join('\n\n')}\n`;
+}
+
+/** A quoted command stays on one line, so that it can be copied. */
+function wrapSentences(text: string): string[] {
+  const columns = Math.min(maxColumns, process.stdout.columns || maxColumns);
+  const lines: string[] = [];
+  for (const word of text.match(/ *(?:"[^"]*"|[^ ])+/g) ?? []) {
+    const last = lines.at(-1);
+    if (last === undefined || last.length + word.length > columns) lines.push(word.trimStart());
+    else lines[lines.length - 1] = last + word;
+  }
+  return lines;
 }
 
 /** The table names a kind and its namespace, which `--prefix` does not accept. */

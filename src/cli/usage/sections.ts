@@ -1,7 +1,7 @@
 import type { UsageOverTime } from '../../cluster/usage/over-time/types.ts';
 import { sizeOf, sumOf } from '../../cluster/usage/ranking.ts';
 import type { DatabaseUsage, KeyUsage, NamedTotals, Totals } from '../../cluster/usage/report.ts';
-import { formatSize } from '../output/amounts.ts';
+import { countOf, formatSize } from '../output/amounts.ts';
 import type { Source } from './source.ts';
 
 // The texts and tables that the terminal and the page share. They are not escaped for either.
@@ -22,20 +22,16 @@ export function formatCount(count: number): string {
   return `${count}`.replace(/\B(?=(\d{3})+$)/g, ',');
 }
 
-export function headline({ source, fileBytes, revision, isFull }: UsageReport): string {
-  const effect = source.kind === 'cluster' ? ', rejecting writes' : '';
-  const full = isFull ? `, NOSPACE alarm raised${effect}` : '';
-  return `${source.name}: ${formatSize(fileBytes)} at revision ${revision}${full}`;
+export function headline({ source, fileBytes, revision, isFull, leases }: UsageReport): string {
+  const size = `${formatSize(fileBytes)} at revision ${revision}, ${countOf(leases, 'lease')}`;
+  return `${source.name}: ${size}${isFull ? ', NOSPACE alarm raised' : ''}`;
 }
 
-export function notes({ source, prefix, total }: UsageReport): string[] {
-  const rebuilt =
-    'This point was rebuilt from a snapshot and the change log. Live data is exact. ' +
-    "The other parts differ from the cluster's: for those, pass a snapshot ID.";
+export function notes({ prefix, total }: UsageReport): string[] {
   const scope =
     `Prefix ${prefix}: ${keysText(total)}, ${formatSize(total.liveBytes)} live, ` +
     `${formatSize(total.oldBytes)} in old revisions.`;
-  return [...(source.isRebuilt ? [rebuilt] : []), ...(prefix === '' ? [] : [scope])];
+  return prefix === '' ? [] : [scope];
 }
 
 export function partsOf({ parts, fileBytes }: UsageReport) {
@@ -47,7 +43,7 @@ export function partsOf({ parts, fileBytes }: UsageReport) {
     part('Live data', parts.liveBytes, 'current keys and values'),
     part('Old revisions', parts.oldBytes, 'overwritten or deleted, until a compaction'),
     part('Free pages', parts.freeBytes, 'unused, until a defragmentation'),
-    part('Overhead', parts.overheadBytes, 'metadata, and unused space within pages'),
+    part('Overhead', parts.overheadBytes, 'metadata, leases, and unused space within pages'),
   ];
 }
 
@@ -61,7 +57,7 @@ export function sectionsOf(
   const several = (list: readonly NamedTotals[]) => (list.length > 1 ? list : []);
   const shown = groups.slice(0, limits.groups);
   return [
-    totalsSection('LARGEST KINDS', several(kinds).slice(0, limits.kinds)),
+    totalsSection('LARGEST KINDS', (groups.length > 1 ? kinds : []).slice(0, limits.kinds)),
     totalsSection('LARGEST NAMESPACES', several(namespaces).slice(0, limits.namespaces)),
     totalsSection(kinds.length > 0 ? 'LARGEST KINDS BY NAMESPACE' : 'LARGEST PREFIXES', [
       ...shown,
@@ -116,6 +112,6 @@ function revisionsOf({ oldRevisions, version }: KeyUsage): string {
   return formatCount(oldRevisions + Math.min(1, version));
 }
 
-export function keysText({ keys }: Totals): string {
+function keysText({ keys }: Totals): string {
   return `${formatCount(keys)} ${keys === 1 ? 'key' : 'keys'}`;
 }

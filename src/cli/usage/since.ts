@@ -2,6 +2,7 @@ import { hasSnapshot } from '../../../machines/backup/timeline.ts';
 import { systemClock } from '../../base/clock/clock.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { keyNamed } from '../../cluster/backup/key-history/key-names.ts';
+import { parentsOf } from '../../cluster/usage/group-key.ts';
 import { readUsageOverTime } from '../../cluster/usage/over-time/read-over-time.ts';
 import type { Period } from '../../cluster/usage/over-time/recorded-spans.ts';
 import type { UsageOverTime } from '../../cluster/usage/over-time/types.ts';
@@ -57,11 +58,14 @@ export function checkSameCluster(
 /** Counts the writes of a period, with the same prefix and Kubernetes root as the database. */
 export function readSince(
   period: Period,
-  { prefix, kubernetes }: DatabaseUsage,
+  { prefix, kubernetes, groups }: DatabaseUsage,
   { history, invocation }: { readonly history: BackupHistory; readonly invocation: Invocation },
 ): Promise<UsageOverTime> {
   const kubernetesRoot = kubernetes && keyNamed(kubernetes.root);
+  const opened = new Set(
+    kubernetes ? [] : groups.flatMap((group) => parentsOf(keyNamed(group.prefix))),
+  );
   return withReadProgress(history, invocation.terminal, (context) =>
-    readUsageOverTime(period, { prefix: keyNamed(prefix), kubernetesRoot }, context),
+    readUsageOverTime(period, { prefix: keyNamed(prefix), kubernetesRoot, opened }, context),
   );
 }

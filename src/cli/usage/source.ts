@@ -1,4 +1,4 @@
-import type { UsageRequest } from '../../cluster/usage/analyze.ts';
+import type { ClusterFacts, UsageRequest } from '../../cluster/usage/analyze.ts';
 import type { Invocation } from '../command.ts';
 import type { ByteProgress } from '../output/byte-progress.ts';
 import type { Session } from '../session.ts';
@@ -14,6 +14,8 @@ export interface Source {
   readonly clusterId?: string;
   /** True if it is the local node's cluster, which is the only one that `e2d defrag` reaches. */
   readonly isLocalNode?: boolean;
+  /** A URL that reaches each voter from here, or null. The leader comes last. */
+  readonly memberUrls?: readonly (string | null)[];
 }
 
 export interface SourceContext {
@@ -24,5 +26,5 @@ export interface SourceContext {
 
 export type ReadDatabase<T> = (
   source: Source,
-  file: Pick<UsageRequest, 'path' | 'isVerified'>,
+  file: Pick<UsageRequest, 'path' | 'isVerified'> & ClusterFacts,
 ) => Promise<T>;

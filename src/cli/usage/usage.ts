@@ -10,7 +10,7 @@ import { commandFlag, isOn, namesExternalEtcd, refuseBadFlags, usageError } from
 import { localSourceAt, unusablePathError } from '../restore/local-source.ts';
 import { inSession, type Session } from '../session.ts';
 import { addNodeFlags } from '../status/node-flags.ts';
-import { commandOf, type Reach } from './advice-commands.ts';
+import { commandsOf, type Reach } from './advice-commands.ts';
 import { readPath } from './read-path.ts';
 import { renderUsage } from './render.ts';
 import type { UsageReport } from './sections.ts';
@@ -58,17 +58,21 @@ async function preparePrinting(invocation: Invocation) {
   };
 }
 
-function reachOf({ kind, name, isLocalNode }: Source, invocation: Invocation): Reach {
+function reachOf(
+  { kind, name, isLocalNode, memberUrls = [null] }: Source,
+  invocation: Invocation,
+): Reach {
   return {
     url: kind === 'cluster' ? name : null,
-    e2dDefrag: isLocalNode ? addNodeFlags('e2d defrag', invocation) : null,
+    memberUrls,
+    onNode: isLocalNode ? (text) => addNodeFlags(text, invocation) : null,
   };
 }
 
 function asJson(report: UsageReport, reach: Reach): string {
   const advice = report.advice.map((one) => ({
     ...one,
-    commands: one.steps.map((step) => commandOf(step, reach)),
+    commands: one.steps.flatMap((step) => commandsOf(step, reach)),
   }));
   return `${JSON.stringify({ ...report, advice }, null, 2)}\n`;
 }

@@ -6,21 +6,35 @@ import { readDatabaseEnd, readDatabaseHistory } from '../../adapters/etcd/data-d
 import { type PageCounts, scanRecords } from '../../adapters/etcd/data-dir/database-records.ts';
 import { hasTrailer, sectorBytes } from '../backup/formats/bolt.ts';
 import { keyNamed, printableKey } from '../backup/key-history/key-names.ts';
-import { type AdviceFacts, advise } from './advise.ts';
+import { advise } from './advise.ts';
 import { whileCheckingTrailer } from './check-trailer.ts';
 import { Directories } from './directories.ts';
+import { findCause } from './find-cause.ts';
 import { KeyTable } from './key-table.ts';
 import { findKubernetesRoot, groupObjects, totalsBy } from './kubernetes-groups.ts';
+import { PackedSizes } from './packed-size.ts';
 import { apartFrom, prefixTree, tellingParts } from './prefix-tree.ts';
 import { largestFirst, Ranking } from './ranking.ts';
-import type { DatabaseUsage, KeyUsage, Parts } from './report.ts';
+import { RecordSurvey } from './record-survey.ts';
+import type { DatabaseUsage, GroupUsage, KeyUsage, Parts } from './report.ts';
 
 const listedKeys = 100;
 /** Reserves address space for the keys. Few databases have smaller records on average. */
 const usualMinRecordBytes = 256;
 const maxExpectedKeys = 4_000_000;
 
-export interface UsageRequest extends Pick<AdviceFacts, 'prefix' | 'isRebuilt'> {
+/** What a database file does not say about its cluster. */
+export interface ClusterFacts
+  extends Partial<Pick<DatabaseUsage, 'quotaBytes' | 'backedUpRevision'>> {
+  /** Members have different amounts of free pages, and any of them can raise the alarm. */
+  readonly largestMemberBytes?: number;
+}
+
+export interface UsageRequest extends ClusterFacts {
+  /** In latin1. */
+  readonly prefix: string;
+  /** True if only the live data is as it was in the cluster. */
+  readonly isRebuilt: boolean;
   /** An unpacked database. Nothing may write to it meanwhile. */
   readonly path: string;
   /** True if its SHA-256 was checked when the file was written. */
@@ -45,16 +59,47 @@ export async function analyzeDatabase(request: UsageRequest): Promise<DatabaseUs
 }
 
 async function analyze(request: UsageRequest, fileBytes: number): Promise<DatabaseUsage> {
-  const { path, prefix, signal } = request;
+  const { path, prefix, signal, isRebuilt, quotaBytes = null, backedUpRevision = null } = request;
+  const survey = new RecordSurvey(fileBytes, backedUpRevision ?? Infinity);
   const table = new KeyTable(Math.min(maxExpectedKeys, Math.ceil(fileBytes / usualMinRecordBytes)));
   const onProgress = (doneBytes: number) => request.onProgress?.(doneBytes, fileBytes);
-  const pages = await scanRecords(path, { signal, onProgress }, (record) => table.add(record));
+  const pages = await scanRecords(path, { signal, onProgress }, (record) => {
+    table.add(record);
+    survey.add(record);
+  });
   const { revision } = await readDatabaseEnd(path);
   const { compactedRevision } = await readDatabaseHistory(path);
-  const alarms = await readDatabaseAlarms(path);
+  const alarms = isRebuilt ? [] : await readDatabaseAlarms(path);
   const [isFull, hasCorruptAlarm] = [hasAlarm(alarms, 'NOSPACE'), hasAlarm(alarms, 'CORRUPT')];
   const kubernetesRoot = findKubernetesRoot(table, prefix);
   table.keys.release();
+  const whole = describeKeys(table, '', kubernetesRoot);
+  const { leases } = pages;
+  const databaseBytes = pages.allPages * pages.pageSize;
+  const sizes = new PackedSizes(table, pages);
+  const live = sizes.compacted();
+  const [now, defragmented] = isRebuilt ? [live, live] : [databaseBytes, sizes.defragmented()];
+  const cause = findCause({ ...whole, table, survey, leases, bytes: { now, defragmented, live } });
+  // S30: the backup could never read the revisions that a later compaction discards.
+  const compactTo = Math.min(revision, backedUpRevision ?? revision);
+  const advice = advise({
+    ...{ isFull, hasCorruptAlarm, quotaBytes, cause, groups: whole.groups },
+    compactTo: compactTo > compactedRevision ? compactTo : null,
+    bytes: {
+      now: Math.max(now, request.largestMemberBytes ?? 0),
+      defragmented,
+      compacted: compactTo < revision ? sizes.compacted(survey.recordsAfterBackup) : live,
+    },
+  });
+  return {
+    ...{ revision, compactedRevision, fileBytes, databaseBytes, quotaBytes, backedUpRevision },
+    ...{ isFull, hasCorruptAlarm, leases, cause, advice },
+    parts: partsOf(table, pages, fileBytes),
+    ...(prefix === '' ? whole : describeKeys(table, prefix, kubernetesRoot)),
+  };
+}
+
+function describeKeys(table: KeyTable, prefix: string, kubernetesRoot: string | null) {
   const ids = table.withPrefix(prefix);
   const directories = new Directories(table, ids);
   const total = directories.totalsOf(directories.all);
@@ -65,22 +110,13 @@ async function analyze(request: UsageRequest, fileBytes: number): Promise<Databa
   const kindPrefixes = objects?.groups.map((group) => keyNamed(group.prefix)) ?? [];
   const prefixes = tellingParts(rest)
     .flatMap((part) => apartFrom(kindPrefixes, part))
-    .map(({ children: _, ...part }) => ({
+    .map(({ children: _, isKey: _isKey, ...part }) => ({
       ...part,
       name: part.prefix,
       kind: null,
       namespace: null,
     }));
-  const groups = largestFirst<AdviceFacts['groups'][0]>([...(objects?.groups ?? []), ...prefixes]);
-  const facts = { table, pages, revision, isFull, hasCorruptAlarm, kubernetesRoot, total, groups };
   return {
-    revision,
-    compactedRevision,
-    fileBytes,
-    databaseBytes: pages.allPages * pages.pageSize,
-    isFull,
-    hasCorruptAlarm,
-    parts: partsOf(table, pages, fileBytes),
     prefix: printableKey(prefix),
     total,
     kubernetes: objects && {
@@ -88,10 +124,9 @@ async function analyze(request: UsageRequest, fileBytes: number): Promise<Databa
       kinds: totalsBy('kind', objects.groups),
       namespaces: totalsBy('namespace', objects.groups),
     },
-    groups: groups.map(({ isKey: _, ...group }) => group),
+    groups: largestFirst<GroupUsage>([...(objects?.groups ?? []), ...prefixes]),
     ...rankKeys(table, ids),
     tree,
-    advice: advise({ ...request, ...facts }),
   };
 }
 

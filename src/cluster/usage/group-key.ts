@@ -9,6 +9,8 @@ export interface Grouping {
   readonly prefix: string;
   /** The API server's `--etcd-prefix` without a final slash, or null without Kubernetes. */
   readonly kubernetesRoot: string | null;
+  /** Prefixes that hold too much to be one group. */
+  readonly opened?: ReadonlySet<string>;
 }
 
 export interface KeyGroup {
@@ -24,14 +26,24 @@ export interface KeyGroup {
  * kind and namespace. Any other key, and an object once the prefix is as narrow as that, belongs to
  * the next path component after the prefix.
  */
-export function groupOf(key: string, { prefix, kubernetesRoot }: Grouping): KeyGroup | null {
+export function groupOf(
+  key: string,
+  { prefix, kubernetesRoot, opened }: Grouping,
+): KeyGroup | null {
   if (!key.startsWith(prefix)) return null;
   const object = kubernetesRoot === null ? null : parseObjectKey(key, kubernetesRoot);
   const directory = object === null ? '' : key.slice(0, key.length - object.name.length);
   if (object !== null && directory.length > prefix.length) {
     return { prefix: directory, kind: resourceName(object.resource), namespace: object.namespace };
   }
-  return { prefix: nextPrefix(key, prefix.length), kind: null, namespace: null };
+  let next = nextPrefix(key, prefix.length);
+  while (next !== key && opened?.has(next)) next = nextPrefix(key, next.length);
+  return { prefix: next, kind: null, namespace: null };
+}
+
+/** Returns the shorter prefixes of a key that end with a slash. */
+export function parentsOf(key: string): string[] {
+  return [...key.slice(0, -1).matchAll(/\//g)].map(({ index }) => key.slice(0, index + 1));
 }
 
 /** Cuts a key after the first path component that follows its first `length` characters. */

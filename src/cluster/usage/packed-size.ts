@@ -9,8 +9,6 @@ import type { KeyTable } from './key-table.ts';
 /** etcd's defragmentation fills pages this far, and bbolt puts at least two records in each. */
 const fillShare = 0.9;
 const minRecordsPerLeaf = 2;
-/** A deletion stores its revision, a mark, and the key as a protobuf field. */
-const deletionBytes = elementBytes + revisionBytes + 3;
 
 /** Estimates the size of a defragmented database, by packing records into pages as bbolt does. */
 export class PackedSizes {
@@ -26,24 +24,27 @@ export class PackedSizes {
     return this.#pack(new Uint8Array(this.#table.records).fill(1));
   }
 
-  /** A compaction keeps the deletions in the revision that it compacts to. */
-  compacted(): number {
+  /** `laterRecords` is the number of records after the revision that the compaction goes to. */
+  compacted(laterRecords = 0): number {
     const isKept = this.#liveRecords();
+    // A compaction keeps the deletions in the revision that it compacts to.
     for (const record of this.#table.lastDeletions) isKept[record] = 1;
-    return this.#pack(isKept);
-  }
-
-  /** With `isOneRevision`, all deletions are in the newest revision, so they are still stored. */
-  without(ids: Uint32Array, { isOneRevision }: { readonly isOneRevision: boolean }): number {
+    if (laterRecords === 0) return this.#pack(isKept);
     const table = this.#table;
-    const isKept = this.#liveRecords();
-    const deletions = new Uint32Array(isOneRevision ? ids.length : 0);
-    ids.forEach((id, at) => {
-      isKept[table.newestRecordOf(id)] = 0;
-      if (!isOneRevision || table.liveBytesOf(id) === 0) return;
-      deletions[at] = deletionBytes + table.keys.lengthOf(id);
+    const isLater = new Uint8Array(table.records);
+    let remaining = table.records;
+    table.eachRecord((record) => {
+      if (remaining <= laterRecords) isKept[record] = isLater[record] = 1;
+      remaining -= 1;
     });
-    return this.#pack(isKept, deletions);
+    // A key that was written later also keeps the value that it had at that revision.
+    let replacedBytes = 0;
+    for (let id = 0; id < table.keys.size; id += 1) {
+      if (isLater[table.newestRecordOf(id)] === 0 || table.revisionsOf(id) === 1) continue;
+      const earlierBytes = table.storedBytesOf(id) - table.liveBytesOf(id);
+      replacedBytes += Math.round(earlierBytes / (table.revisionsOf(id) - 1));
+    }
+    return this.#pack(isKept) + replacedBytes;
   }
 
   #liveRecords(): Uint8Array {
@@ -55,12 +56,11 @@ export class PackedSizes {
     return isLive;
   }
 
-  #pack(isKept: Uint8Array, added = new Uint32Array(0)): number {
+  #pack(isKept: Uint8Array): number {
     const packer = new Packer(this.#pages.pageSize);
     this.#table.eachRecord((record, bytes) => {
       if (isKept[record] === 1) packer.add(bytes);
     });
-    for (const bytes of added) if (bytes > 0) packer.add(bytes);
     return (packer.pages() + this.#pages.otherPages) * this.#pages.pageSize;
   }
 }

@@ -110,6 +110,8 @@ function membersOf(kept: readonly number[], ids: Uint32Array, nameAt: Int32Array
 const fewParts = 5;
 const mostShare = 0.8;
 const dominantShare = 0.5;
+/** A prefix that holds nearly everything says nothing, so less of it has to be explained. */
+const [nearlyAllShare, someShare] = [0.9, 0.1];
 
 /** Returns the parts of a tree that explain it best: `/app/users/`, if `/app/` is nearly all. */
 export function tellingParts(node: PrefixUsage, wholeBytes = sizeOf(node)): PrefixUsage[] {
@@ -117,7 +119,8 @@ export function tellingParts(node: PrefixUsage, wholeBytes = sizeOf(node)): Pref
     const largest = child.children.filter(({ isKey }) => !isKey).slice(0, fewParts);
     const largestBytes = largest.reduce((sum, part) => sum + sizeOf(part), 0);
     const isDominant = sizeOf(child) >= dominantShare * wholeBytes;
-    const isExplained = isDominant && largestBytes >= mostShare * sizeOf(child);
+    const neededShare = sizeOf(child) >= nearlyAllShare * wholeBytes ? someShare : mostShare;
+    const isExplained = isDominant && largestBytes >= neededShare * sizeOf(child);
     return isExplained ? tellingParts(child, wholeBytes) : [child];
   });
 }

@@ -7,6 +7,14 @@ export interface DatabaseUsage {
   readonly fileBytes: number;
   /** The size that counts for the quota. A data directory's file has more space reserved. */
   readonly databaseBytes: number;
+  /** Null unless a running etcd reports it. */
+  readonly quotaBytes: number | null;
+  /** The newest revision that is known to be backed up. No advice compacts beyond it. */
+  readonly backedUpRevision: number | null;
+  readonly leases: number;
+  readonly cause: Cause;
+  /** In the order in which to follow it. */
+  readonly advice: readonly Advice[];
   /** True if etcd has raised its NOSPACE alarm. */
   readonly isFull: boolean;
   /** True if etcd has a CORRUPT alarm. e2d also raises one to lock clients out for a restore. */
@@ -23,8 +31,22 @@ export interface DatabaseUsage {
   readonly largestKeys: readonly KeyUsage[];
   readonly mostRewrittenKeys: readonly KeyUsage[];
   readonly tree: PrefixUsage;
-  /** What helps most comes first. */
-  readonly advice: readonly Advice[];
+}
+
+/** The largest part of the database. */
+export interface Cause {
+  readonly kind:
+    | 'live-data'
+    | 'helm-history'
+    | 'leases'
+    | 'old-revisions'
+    | 'rewritten-key'
+    | 'free-pages';
+  /** A Kubernetes kind, a prefix or a key. */
+  readonly name: string | null;
+  readonly bytes: number;
+  /** From a sample of Kubernetes' `managedFields`. A hint: clients choose their names. */
+  readonly likelyWriter: string | null;
 }
 
 export interface Parts {
@@ -80,19 +102,20 @@ export interface PrefixUsage extends NamedTotals {
 }
 
 export interface Advice {
-  readonly action: 'delete' | 'compact' | 'defragment' | 'disarm';
-  /** The group to delete. */
+  /** The first step. */
+  readonly action: Step['kind'];
+  /** The Events to delete. */
   readonly group: GroupUsage | null;
   /** An estimate of how much smaller `databaseBytes` is after all the steps. */
   readonly freesBytes: number;
-  /** True if the steps lack the deletion, because the keys' owner has to delete them. */
+  /** Always false. Release 0.4.0 set it for a deletion without a command. */
   readonly needsOwner: boolean;
   readonly steps: readonly Step[];
 }
 
-/** A command that does not name its cluster yet. `args` are quoted for a shell. */
+/** It does not name its cluster yet. Only release 0.4.0 used `etcdctl`, or a null revision. */
 export type Step =
   | { readonly kind: 'delete'; readonly program: 'etcdctl' | 'kubectl'; readonly args: string }
-  /** Null is the revision at the time when the step runs. */
+  | { readonly kind: 'raise-quota'; readonly bytes: number }
   | { readonly kind: 'compact'; readonly revision: number | null }
   | { readonly kind: 'defragment' | 'disarm' };

@@ -1,14 +1,13 @@
 import { expect } from 'vitest';
 import { callE2d } from '../../support/call-e2d.ts';
-import type { ClusterTls } from '../../support/cluster-tls.ts';
 import type { ControlPlane } from '../../support/kubernetes/control-plane.ts';
-import { expectFreed, paste, usageOf } from '../../support/usage.ts';
+import { usageOf } from '../../support/usage.ts';
 
 const namespace = 'noisy';
 const eventsPath = `/api/v1/namespaces/${namespace}/events`;
 const events = 40;
 
-/** Fills a real API server's etcd with Events, and follows the advice of `e2d usage`. */
+/** Fills a real API server's etcd with Events, and checks that `e2d usage` names them. */
 export async function explainUsage(plane: ControlPlane): Promise<void> {
   await fill(plane);
   const before = await usageOf(...plane.etcdFlags);
@@ -24,19 +23,8 @@ export async function explainUsage(plane: ControlPlane): Promise<void> {
 
   const { out } = await callE2d('usage', ...plane.etcdFlags);
   expect(out).not.toMatch(/etcdctl.* del /);
-  const [advice] = before.advice;
-  const [deletion, ...rest] = advice?.commands ?? [];
-  expect(deletion).toBe(
-    `kubectl --context <KUBE_CONTEXT> delete events --namespace ${namespace} --all`,
-  );
+  expect(before.cause).toMatchObject({ kind: 'live-data', name: 'events', likelyWriter: 'test' });
   await plane.api.delete(eventsPath);
-  const { client } = plane.cluster.tls as ClusterTls;
-  await paste(rest, {
-    ETCDCTL_CACERT: client.ca,
-    ETCDCTL_CERT: client.certificate,
-    ETCDCTL_KEY: client.key,
-  });
-  expectFreed(advice, before, await usageOf(...plane.etcdFlags));
 }
 
 async function fill(plane: ControlPlane): Promise<void> {

@@ -93,6 +93,7 @@ test('the timeline shows a gap as a gap, and writers as text', async (context) =
   const total = { writes: 7, deletions: 0, writtenBytes: 70, growthBytes: 0, likelyWriters };
   const overTime: UsageOverTime = {
     ...{ from: hour(0), to: hour(3), total, busiestKeys: [], hasForgottenKeys: false },
+    kinds: [],
     groups: [{ name: '/app/', ...total }],
     timeline: [3, null, 4].map((writes, at) => ({
       ...{ from: hour(at), to: hour(at + 1), writes, writtenBytes: writes, growthBytes: writes },
@@ -121,7 +122,7 @@ test('the commands on a page name no cluster, because it is read on other machin
   const source = { ...report.source, isLocalNode: true };
   await (await preparePage(file))({ ...report, source, advice });
   expect(readFileSync(file, 'utf8')).toContain(
-    '<pre>ETCDCTL_ENDPOINTS=&#60;CLUSTER_URL&#62; etcdctl',
+    '<pre>ETCDCTL_ENDPOINTS=&#60;MEMBER_URL&#62; etcdctl',
   );
 });
 

@@ -23,6 +23,7 @@ export interface StoredRecord {
   revision: number;
   /** The number of writes since the key was created, or 0 for a deletion. */
   version: number;
+  readonly hasLease: boolean;
   /** The space that the record takes in its page. */
   storedBytes: number;
   /** The position of its page in revision order. Within a page, records arrive in that order. */
@@ -39,14 +40,14 @@ export interface PageCounts {
 }
 
 /**
- * Calls `onRecord` for every stored revision, in file order, and counts the pages. Nothing may
- * write to the file meanwhile. Rejects with `InvalidDatabase`.
+ * Calls `onRecord` for every stored revision, in file order, and counts the pages and leases.
+ * Nothing may write to the file meanwhile. Rejects with `InvalidDatabase`.
  */
 export async function scanRecords(
   path: string,
   bounds: ScanBounds,
   onRecord: (record: StoredRecord) => void,
-): Promise<PageCounts> {
+): Promise<PageCounts & { readonly leases: number }> {
   const file = await open(path, 'r');
   try {
     const meta = await newestMeta(file);
@@ -61,13 +62,18 @@ export async function scanRecords(
     const keys = buckets.get('key');
     if (keys === undefined) throw new InvalidDatabase('it has no bucket for keys');
     buckets.delete('key');
-    for (const bucket of buckets.values()) await scan.bucket(bucket, () => undefined);
+    let leases = 0;
+    for (const [name, bucket] of buckets) {
+      await scan.bucket(bucket, () => {
+        if (name === 'lease') leases += 1;
+      });
+    }
     const pagesBefore = scan.usedPages;
     const record = new RecordReader();
     await scan.bucket(keys, (entry) => onRecord(record.read(entry)));
     const { pageSize, pageCount: allPages } = meta;
     const keyPages = scan.usedPages - pagesBefore;
-    return { pageSize, allPages, keyPages, otherPages: pagesBefore + 2 };
+    return { pageSize, allPages, keyPages, otherPages: pagesBefore + 2, leases };
   } finally {
     await file.close();
   }
@@ -109,6 +115,10 @@ export class RecordReader implements StoredRecord {
     const isComplete = this.#at === end && this.keyEnd > this.keyStart;
     if (!isComplete || isDeletion !== (this.version === 0)) throw this.#invalid();
     return this;
+  }
+
+  get hasLease(): boolean {
+    return this.#leaseStart !== 0;
   }
 
   /** The event shares the page's bytes. A record without a key deletes the empty key. */

@@ -10,6 +10,8 @@ export interface UsageOverTime {
   readonly total: Activity | null;
   /** The 1,000 with the most writes, those first. */
   readonly groups: readonly GroupActivity[];
+  /** The same for Kubernetes kinds, across namespaces. */
+  readonly kinds: readonly GroupActivity[];
   /** The 100 with the most writes, those first. */
   readonly busiestKeys: readonly KeyActivity[];
   /**

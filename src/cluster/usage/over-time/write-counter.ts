@@ -32,6 +32,7 @@ interface Tally extends Counts {
 
 interface GroupTally extends Tally {
   readonly name: string;
+  readonly kind: Tally | null;
 }
 
 interface KeyTally extends Tally {
@@ -49,6 +50,7 @@ export class WriteCounter {
   readonly #maxDeletedKeys: number;
   readonly #total = emptyTally();
   readonly #groups = new Map<string, GroupTally>();
+  readonly #kinds = new Map<string, Tally>();
   readonly #keys = new Map<string, KeyTally>();
   /** The keys that were written in this span, and still exist. */
   readonly #live = new Map<string, LiveKey>();
@@ -74,7 +76,8 @@ export class WriteCounter {
     if (after === null) this.#live.delete(key);
     else this.#live.set(key, after);
     const tallies = [tally, tally.group, this.#total];
-    const all = [tally, tally.group, this.#total, bucket];
+    if (tally.group.kind !== null) tallies.push(tally.group.kind);
+    const all = [bucket].concat(tallies);
     if (before === undefined && !createsKey(event)) this.#replaced.set(key, all);
     for (const counts of all) {
       counts.writes += 1;
@@ -101,7 +104,7 @@ export class WriteCounter {
     this.#replaced.clear();
   }
 
-  result(): Pick<UsageOverTime, 'groups' | 'busiestKeys' | 'hasForgottenKeys'> & {
+  result(): Pick<UsageOverTime, 'groups' | 'kinds' | 'busiestKeys' | 'hasForgottenKeys'> & {
     readonly total: Activity;
   } {
     return {
@@ -109,6 +112,10 @@ export class WriteCounter {
       groups: busiest([...this.#groups], maxGroups).map(([, group]) => ({
         name: group.name,
         ...activityOf(group),
+      })),
+      kinds: busiest([...this.#kinds], maxGroups).map(([kind, tally]) => ({
+        name: printableKey(kind),
+        ...activityOf(tally),
       })),
       busiestKeys: busiest([...this.#keys], maxKeys).map(([key, tally]) => ({
         key: printableKey(key),
@@ -123,11 +130,21 @@ export class WriteCounter {
     if (known !== undefined) return known;
     const found = groupOf(key, this.#grouping);
     if (found === null) return null;
-    const group = this.#groups.get(found.prefix) ?? { ...emptyTally(), name: groupName(found) };
+    const group = this.#groups.get(found.prefix) ?? {
+      ...emptyTally(),
+      name: groupName(found),
+      kind: found.kind === null ? null : this.#kindTally(found.kind),
+    };
     // A literal takes much less memory than a spread, and there is one for each key.
     const tally = { writes: 0, deletions: 0, writtenBytes: 0, growthBytes: 0, writers: [], group };
     this.#groups.set(found.prefix, group);
     this.#keys.set(key, tally);
+    return tally;
+  }
+
+  #kindTally(kind: string): Tally {
+    const tally = this.#kinds.get(kind) ?? emptyTally();
+    this.#kinds.set(kind, tally);
     return tally;
   }
 

@@ -1,159 +1,150 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { Etcd3 } from 'etcd3';
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { createEndpointPool } from '../../../../src/adapters/etcd/client/endpoint-pool.ts';
 import { awkwardTexts, controlCharacter, wordsInShell } from '../../../support/awkward-text.ts';
+import { BackupProcess } from '../../../support/backup-process.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 import { TestCluster } from '../../../support/cluster.ts';
-import { startEtcdCluster } from '../../../support/etcd-launcher.ts';
+import { longDeadline, stableLeader, startEtcdCluster } from '../../../support/etcd-launcher.ts';
 import { fragment } from '../../../support/fragment.ts';
+import { fileTestStore } from '../../../support/shelf.ts';
 import { expectFreed, paste, usageOf } from '../../../support/usage.ts';
+import { SmallEtcd } from './small-etcd.ts';
 
-async function newEtcd(...flags: readonly string[]) {
-  const cluster = await startEtcdCluster(1, ['--max-txn-ops=5000', ...flags]);
-  const url = cluster.member(0).clientUrl;
-  const client = new Etcd3({ hosts: url });
-  const directory = mkdtempSync(join(tmpdir(), 'e2d-advice-'));
+const objectBy = (manager: string, bytes: number) => {
+  const metadata = { managedFields: [{ manager, time: '2026-01-01T00:00:00Z' }] };
+  return JSON.stringify({ metadata, data: 'x'.repeat(bytes) });
+};
+const awkward = `/vault/${Object.values(awkwardTexts).join('').replaceAll('/', '')}/`;
+const [cleanUp, enlarge] = ['compact', 'raise-quota'];
+const incidents = [
+  {
+    cause: { kind: 'old-revisions', name: '/apisix/routes/' },
+    ...{ action: cleanUp, fix: '--auto-compaction-retention', batch: 50, value: 'x'.repeat(1_000) },
+    keyOf: (index: number) => `/apisix/routes/${index % 50}`,
+  },
+  {
+    cause: { kind: 'rewritten-key', name: '/registry/pods/shop/db', likelyWriter: 'operator' },
+    ...{ action: cleanUp, fix: 'make operator', batch: 1, value: objectBy('operator', 20_000) },
+    keyOf: () => '/registry/pods/shop/db',
+  },
+  {
+    cause: { kind: 'live-data', name: 'reports.kyverno.io', likelyWriter: 'kyverno' },
+    ...{ action: enlarge, fix: 'upgrade kyverno', batch: 50, value: objectBy('kyverno', 1_000) },
+    keyOf: (index: number) => `/registry/kyverno.io/reports/team-${index % 200}/${index}`,
+  },
+  {
+    cause: { kind: 'helm-history' },
+    ...{ action: enlarge, fix: '--history-max', batch: 5, value: objectBy('Helm', 10_000) },
+    keyOf: (index: number) => `/registry/secrets/shop/sh.helm.release.v1.web.v${index}`,
+  },
+  {
+    cause: { kind: 'leases' },
+    ...{ action: enlarge, fix: 'share leases', batch: 100, value: 'x'.repeat(1_000) },
+    keyOf: (index: number) => `/teleport/sessions/${index}`,
+  },
+  {
+    cause: { kind: 'live-data', name: expect.stringContaining('/vault/') },
+    ...{ action: enlarge, fix: 'own tools', batch: 50, value: 'x'.repeat(1_000) },
+    keyOf: (index: number) => `${awkward}${index}`,
+  },
+];
+
+test.each(incidents)('S37: advice for $cause.kind ($fix) loses no key', async (incident) => {
+  const { cause, keyOf, batch, value } = incident;
+  const etcd = await SmallEtcd.start();
+  if (keyOf(0).startsWith('/registry/')) {
+    await etcd.put(['/registry/namespaces/kube-system'], '{}');
+    await etcd.put(['/registry/secrets/blog/tls'], objectBy('cert-manager', 50_000));
+  }
+  await etcd.fillUp((round) => {
+    const keys = Array.from({ length: batch }, (_, index) => keyOf(round * batch + index));
+    return etcd.put(keys, value, { hasLeases: cause.kind === 'leases' });
+  });
+  const keys = await etcd.keys();
+  const full = await usageOf(...etcd.source);
+  const expected = { cause, advice: [{ action: incident.action }] };
+  expect(full).toMatchObject({ ...expected, quotaBytes: SmallEtcd.quotaBytes });
+  expect(await usageOf(await etcd.save(), '--prefix', '/none')).toMatchObject(expected);
+
+  const text = await etcd.followAdvice();
+  expect(text).not.toMatch(controlCharacter);
+  expect(text.replaceAll('\n', ' ')).toContain(incident.fix);
+  if (incident.action === cleanUp) expectFreed(full.advice[0], full, await usageOf(...etcd.source));
+  expect(await etcd.followAdvice()).toContain('Nothing needs to be done.');
+  expect(await etcd.keys()).toEqual(keys);
+  await etcd.put(['/after'], 'works');
+});
+
+test('S37: a compaction stops at the backup, which gives the same diagnosis', async () => {
+  const etcd = await SmallEtcd.start('--quota-backend-bytes=100000000');
+  const routes = Array.from({ length: 100 }, (_, index) => `/gateway/routes/${index}`);
+  const rewrite = () => etcd.put(routes, 'x'.repeat(3_000));
+  await rewrite();
+  expect(await etcd.followAdvice()).toContain('Nothing needs to be done.');
+  for (let round = 0; round < 5; round += 1) await rewrite();
+  const revision = await rewrite();
+  const { shelf, remove } = fileTestStore();
+  const flags = [...etcd.source, ...shelf.access];
+  const backup = new BackupProcess([...flags, '--snapshot-verify-interval', 'off']);
+  onTestFinished(() => backup.destroy().finally(remove));
+  await backup.hasStored(revision);
+  const live = await usageOf(...etcd.source, '--state-dir', backup.stateDir);
+  expect(live.backedUpRevision).toBe(revision);
+  await backup.end();
+  const stored = await usageOf('latest', ...shelf.access);
+  expect([stored.cause, stored.advice[0]?.steps]).toEqual([live.cause, live.advice[0]?.steps]);
+  for (const line of stored.advice[0]?.commands ?? [])
+    await expect(paste([line], { ETCDCTL_ENDPOINTS: etcd.url })).rejects.toThrow(/No such file/);
+
+  await rewrite();
+  const before = await usageOf(...flags);
+  await paste(before.advice[0]?.commands ?? []);
+  const after = await usageOf(...flags);
+  expect(after).toMatchObject({ compactedRevision: revision, advice: [] });
+  expectFreed(before.advice[0], before, after);
+});
+
+test('S2: no advice clears a corruption alarm, even a later one', async () => {
+  const etcd = await SmallEtcd.start();
+  await etcd.raise('NOSPACE');
+  const [advice] = (await usageOf(...etcd.source)).advice;
+  expect(advice?.steps).toEqual([{ kind: 'disarm' }]);
+  await etcd.raise('CORRUPT');
+  await expect(paste(advice?.commands ?? [])).rejects.toThrow();
+  expect(await usageOf(await etcd.save())).toMatchObject({ hasCorruptAlarm: true, advice: [] });
+});
+
+test('a follower sends the snapshot, and a tunnel hides the advertised URLs', async () => {
+  const cluster = await startEtcdCluster(2, stableLeader);
+  const pool = createEndpointPool();
   onTestFinished(() => {
-    client.close();
-    rmSync(directory, { recursive: true });
+    pool.close();
     return cluster.stop();
   });
-  const source = ['--etcd-endpoints', url];
-  return {
-    ...{ url, client, source },
-    async save(): Promise<string> {
-      const file = join(directory, 'snapshot.db');
-      await paste([`ETCDCTL_ENDPOINTS=${url} etcdctl snapshot save ${file}`]);
-      return file;
-    },
-    /** Writes numbered keys in one transaction, and returns its revision. */
-    async fill(prefix: string | Buffer, keys: number, valueBytes: number): Promise<string> {
-      const success = Array.from({ length: keys }, (_, index) => {
-        const key = Buffer.concat([Buffer.from(prefix), Buffer.from(`${index}`)]);
-        return { request_put: { key, value: Buffer.alloc(valueBytes) } };
-      });
-      return (await client.kv.txn({ compare: [], success, failure: [] })).header.revision;
-    },
-    async follow(action: string, ...more: readonly string[]): Promise<void> {
-      const before = await usageOf(...source, ...more);
-      const [advice] = before.advice;
-      expect(advice?.action).toBe(action);
-      const { out } = await callE2d('usage', ...source, ...more);
-      expect(out).not.toMatch(controlCharacter);
-      for (const line of advice?.commands ?? []) expect(out).toContain(`\n  ${line}\n`);
-      await paste(advice?.commands ?? []);
-      expectFreed(advice, before, await usageOf(...source));
-    },
-  };
-}
+  const urls = cluster.clientUrls;
+  const { memberId, leaderId } = await pool.at(cluster.member(0).clientUrl).status(longDeadline);
+  const [leader = '', follower] = memberId === leaderId ? urls : urls.toReversed();
+  const { source } = await usageOf('--etcd-endpoints', leader);
+  expect(source).toMatchObject({ name: follower, memberUrls: [follower, leader] });
 
-test('defragmenting, compacting and deleting each free what was estimated', async () => {
-  const { client, source, fill, follow } = await newEtcd();
-  const awkward = `-${Object.values(awkwardTexts).join('').replaceAll('/', '')}/`;
-  await fill('/kept/', 100, 100);
-  await fill(awkward, 500, 2_100);
-  for (let round = 0; round < 6; round += 1) await fill('/status/', 200, 2_500);
-  await client.kv.compact({ revision: await fill('/status/', 200, 10), physical: true });
-  const { parts, fileBytes } = await usageOf(...source);
-  expect(parts.freeBytes).toBeGreaterThan(6 * 200 * 2_500);
-  expect(parts.freeBytes).toBeLessThan(fileBytes - 500 * 2_100);
-  await follow('defragment');
-
-  for (let round = 0; round < 6; round += 1) await fill('/status/', 2_000, 300);
-  await client.delete().prefix('/status/');
-  await follow('compact');
-
-  await follow('delete');
-  expect(await client.getAll().count()).toBe(100);
-
-  // The deletions of small keys take a large part of the space that they free.
-  await fill('session-', 5_000, 100);
-  await follow('delete', '--prefix', 'session-');
-  expect(await client.getAll().count()).toBe(100);
-});
-
-test('a full database accepts writes again after the advice', async () => {
-  const { url, client, source, fill, follow, save } = await newEtcd(
-    '--quota-backend-bytes=4000000',
-  );
-  // A copy of a cluster that e2d managed has this key too.
-  await client.put('/_e2d/cluster').value('{}');
-  const write = () => fill('/status/', 10, 20_000).then(() => 'written', String);
-  await expect.poll(write, { interval: 1 }).toContain('database space exceeded');
-  await expect.poll(async () => (await usageOf(...source)).isFull).toBe(true);
-  await follow('compact');
-  await paste([`export ETCDCTL_ENDPOINTS=${url}`, 'etcdctl put /after works']);
-  expect(await usageOf(...source)).toMatchObject({ isFull: false });
-
-  // The space was freed by hand, but the alarm was not cleared.
-  const [activate, noSpace, corrupt] = [1, 1, 2];
-  // The rejected writes have opened the first client's circuit breaker.
-  const admin = new Etcd3({ hosts: url });
-  onTestFinished(() => admin.close());
-  const memberID = (await admin.maintenance.status()).header.member_id;
-  await admin.maintenance.alarm({ action: activate, alarm: noSpace, memberID });
-  await expect.poll(async () => (await usageOf(...source)).isFull).toBe(true);
-  expect((await callE2d('usage', ...source)).out).toMatch(/alarm disarm\n.*--quota-backend-bytes/s);
-  await paste((await usageOf(...source)).advice.at(-1)?.commands ?? []);
-  await admin.put('/after').value('works again');
-
-  // S2: etcdctl would also clear the alarm that locks clients out.
-  for (const alarm of [noSpace, corrupt])
-    await admin.maintenance.alarm({ action: activate, alarm, memberID });
-  const text = async () => (await callE2d('usage', await save())).out;
-  await expect.poll(text).toContain('also has a CORRUPT alarm');
-  expect(await text()).not.toMatch(/alarm disarm$/m);
-});
-
-test('the commands for a file fail until the address is filled in', async () => {
-  const { url, client, fill, save } = await newEtcd();
-  await fill('/jobs/', 10, 100_000);
-  const [{ commands = [] } = {}] = (await usageOf(await save())).advice;
-  expect(commands).toHaveLength(3);
-  for (const line of commands)
-    await expect(paste([line], { ETCDCTL_ENDPOINTS: url })).rejects.toThrow(/No such file/);
-  expect(await client.getAll().count()).toBe(10);
-  await paste(commands.map((line) => line.replaceAll('<CLUSTER_URL>', url)));
-  expect(await client.getAll().count()).toBe(0);
-});
-
-test('no command deletes keys behind an API server, or keys that cannot be typed', async () => {
-  const { client, source, fill } = await newEtcd();
-  const deletion = async (...more: readonly string[]) => {
-    const { advice } = await usageOf(...source, ...more);
-    const { needsOwner, commands = [] } = advice.find(({ action }) => action === 'delete') ?? {};
-    return { needsOwner, commands: commands.filter((line) => / del(ete)? /.test(line)) };
-  };
-  const byOwner = { needsOwner: true, commands: [] };
-  await fill(Buffer.from('/\xff/', 'latin1'), 10, 50_000);
-  expect(await deletion()).toEqual(byOwner);
-
-  await client.put('/custom/namespaces/kube-system').value('{}');
-  await fill('/custom/example.com/widgets/shop/', 10, 100_000);
-  const kubectl =
-    'kubectl --context <KUBE_CONTEXT> delete widgets.example.com --namespace shop NAME...';
-  expect(await deletion()).toEqual({ needsOwner: false, commands: [kubectl] });
-  const inShop = await deletion('--prefix', '/custom/example.com/widgets/shop/');
-  expect(inShop.commands).toEqual([kubectl]);
-  // This key shares a prefix with the objects, which must not count for its group.
-  await client.put('/custom/blob').value(Buffer.alloc(1_200_000));
-  const before = await usageOf(...source);
-  const [advice] = before.advice;
-  expect(advice?.group?.prefix).toBe('/custom/blob');
-  await client.delete().key('/custom/blob');
-  await paste(advice?.commands ?? []);
-  expectFreed(advice, before, await usageOf(...source));
-  await fill('/calico/', 10, 60_000);
-  expect(await deletion('--prefix', '/calico/')).toEqual(byOwner);
-  await fill('/custom/pods/$(id)/', 10, 60_000);
-  expect(await deletion('--prefix', '/custom/pods/')).toEqual(byOwner);
+  const { hostname, port } = new URL(leader);
+  const tunnel = createServer((socket) => {
+    const etcd = connect(Number(port), hostname).on('error', () => socket.destroy());
+    socket
+      .on('error', () => etcd.destroy())
+      .pipe(etcd)
+      .pipe(socket);
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => void tunnel.close());
+  await once(tunnel, 'listening');
+  const url = `http://127.0.0.1:${(tunnel.address() as AddressInfo).port}`;
+  expect((await usageOf('--etcd-endpoints', url)).source.memberUrls).toEqual([null, url]);
 });
 
 test('a cluster with users needs a login', async () => {
-  const { url, source } = await newEtcd('--bcrypt-cost=4');
+  const { url, source } = await SmallEtcd.start('--bcrypt-cost=4');
   const enable = ['user add root:secret', 'user grant-role root root', 'auth enable'];
   await paste([`export ETCDCTL_ENDPOINTS=${url}`, ...enable.map((line) => `etcdctl ${line}`)]);
   const refused = await callE2d('usage', ...source);
@@ -191,11 +182,9 @@ test('a cluster that e2d manages is defragmented with e2d', async () => {
     ['--data-dir', node.dataDir, '--client-addr', node.endpoint],
   ]) {
     expect((await usageOf(...other)).advice[0]?.commands).toEqual([
-      `ETCDCTL_ENDPOINTS=http://${node.endpoint} etcdctl --command-timeout 10m defrag --cluster`,
+      `ETCDCTL_ENDPOINTS=http://${node.endpoint} etcdctl --command-timeout 10m defrag`,
     ]);
   }
-  const external = await callE2d('usage', '--etcd-endpoints', `http://${node.endpoint}`);
-  expect(external.out).toContain('Do not run "defrag --cluster" through a tunnel');
   expect(await callE2d(...args, '--yes')).toMatchObject({ exit: 0 });
   expectFreed(advice, before, await usageOf('--data-dir', node.dataDir));
 });

@@ -215,7 +215,7 @@ test('a backup matches the model at a snapshot, and in its live data after it', 
     source: { isRebuilt: true },
     total: { keys, liveBytes },
   });
-  expect(report.advice.filter(({ action }) => action !== 'delete')).toEqual([]);
+  expect(report.advice).toEqual([]);
 
   // A failed analysis must not send the operator to an older restore point.
   const failure = new InvalidDatabase('page 7 is invalid');

@@ -10,7 +10,7 @@ const view = new DataView(bytes.buffer);
 function put(table: KeyTable, key: string, { size = 100, leaf = 0 } = {}): void {
   const keyEnd = bytes.write(key, 'latin1');
   const place = { view, keyStart: 0, keyEnd, valueStart: keyEnd, valueEnd: size, leaf };
-  table.add({ ...place, revision: leaf + 1, version: 1, storedBytes: size });
+  table.add({ ...place, revision: leaf + 1, version: 1, storedBytes: size, hasLease: false });
 }
 
 function treeOf(table: KeyTable) {
@@ -37,4 +37,10 @@ test('a prefix that holds nearly everything is replaced by its parts', () => {
   put(table, 'flag');
   const parts = tellingParts(treeOf(table));
   expect(parts.map(({ prefix }) => prefix)).toEqual(['/app/jobs/', '/app/users/', 'flag']);
+});
+
+test('a prefix that holds everything is opened although it has many parts', () => {
+  const table = new KeyTable(1);
+  for (let part = 0; part < 12; part += 1) put(table, `/vault/${part}/record`);
+  expect(tellingParts(treeOf(table))).toHaveLength(12);
 });

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { parentsOf } from '../../../../../src/cluster/usage/group-key.ts';
 import { WriteCounter } from '../../../../../src/cluster/usage/over-time/write-counter.ts';
 import { del } from '../../../cli/snapshot/stored-history.ts';
 import { putOf } from '../../backup/change-log/segments/samples.ts';
@@ -40,4 +41,21 @@ test('finds the main writer among any number of names', () => {
   const { likelyWriters } = counter.result().total;
   expect(likelyWriters[0]).toEqual({ name: 'operator', writes: 100 });
   expect(likelyWriters).toHaveLength(50);
+});
+
+test('totals a kind across namespaces, and splits an opened prefix', () => {
+  const opened = new Set(parentsOf('/app/jobs/'));
+  const counter = new WriteCounter({ prefix: '', kubernetesRoot: '/registry', opened });
+  const bucket = { writes: 0, writtenBytes: 0, growthBytes: 0 };
+  const metadata = { managedFields: [{ manager: 'scanner', time: '1970-01-01T00:00:00Z' }] };
+  const reports = [1, 2, 3].map((team) => `/registry/example.com/reports/team-${team}/report`);
+  const lease = '/registry/leases/kube-system/leader';
+  for (const key of [...reports, lease, lease, '/app/jobs/1', '/app/'])
+    counter.add(putOf(key, JSON.stringify({ metadata })), seen, bucket);
+  const { kinds, groups } = counter.result();
+  expect(kinds).toMatchObject([
+    { name: 'reports.example.com', writes: 3, likelyWriters: [{ name: 'scanner', writes: 3 }] },
+    { name: 'leases', writes: 2 },
+  ]);
+  expect(groups.map(({ name }) => name)).toContain('/app/jobs/');
 });

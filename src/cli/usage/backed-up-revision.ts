@@ -1,0 +1,42 @@
+import type { StatusReport } from '../../../machines/status-report.ts';
+import { deadline } from '../../base/clock/deadline.ts';
+import { textOf } from '../../base/errors/e2d-error.ts';
+import { BackupReader } from '../../cluster/backup/listing/backup-reader.ts';
+import { restoreTargetFor } from '../../cluster/backup/listing/restorable-points.ts';
+import { chosenLineage } from '../snapshot/backup-history.ts';
+import { namedBackup } from '../snapshot/choose-store.ts';
+import { printWarnings, withStore } from '../snapshot/session.ts';
+import type { SourceContext } from './source.ts';
+
+const storeTimeoutMs = 30_000;
+
+/** Asks the node, or else the backup store, how far a cluster is backed up. Null if unknown. */
+export async function backedUpRevisionOf(
+  clusterId: string,
+  nodeReport: StatusReport | null,
+  context: SourceContext,
+): Promise<number | null> {
+  const { session, invocation } = context;
+  const report = nodeReport ?? (await namedBackup(session, invocation));
+  const health = report?.cluster.id === clusterId ? report.snapshots?.health : undefined;
+  const reported = health?.restorableRevision ?? null;
+  if (reported !== null || session.values['snapshot-backup-url'] === undefined) return reported;
+  return readFromStore(clusterId, context).catch((error: unknown) => {
+    session.signal.throwIfAborted();
+    printWarnings([`Cannot tell how far the cluster is backed up: ${textOf(error)}`], invocation);
+    return null;
+  });
+}
+
+function readFromStore(clusterId: string, { session, invocation }: SourceContext) {
+  const signal = deadline(storeTimeoutMs, session.signal);
+  return withStore({ ...session, signal }, invocation, async ({ snapshots }) => {
+    const backup = await BackupReader.open(snapshots, { signal });
+    const requester = restoreTargetFor(await chosenLineage(invocation, session, backup), backup);
+    const plan = await backup.plan({ kind: 'latest' }, requester);
+    if (plan.kind !== 'plan' || plan.entry.kind !== 'e2d') return null;
+    const { record } = plan.entry;
+    const isOfCluster = (record.external?.clusterId ?? record.clusterId) === clusterId;
+    return isOfCluster ? (plan.revision ?? record.revision) : null;
+  });
+}

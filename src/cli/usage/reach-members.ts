@@ -1,0 +1,55 @@
+import type { MemberStatus } from '../../../machines/facts.ts';
+import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
+import type { EtcdCluster } from '../../cluster/membership/transfer-leadership.ts';
+
+export interface ReachedMember {
+  readonly endpoint: EtcdEndpoint;
+  readonly status: MemberStatus;
+}
+
+/** Returns each voter, the leader last. It is null if no URL is known to reach it from here. */
+export async function reachMembers(
+  own: ReachedMember,
+  { endpoints, givenUrls }: Pick<EtcdCluster, 'endpoints'> & { givenUrls: readonly string[] },
+  signal: AbortSignal,
+): Promise<(ReachedMember | null)[]> {
+  const { memberId, clusterId, leaderId, raftTerm } = own.status;
+  const list = await own.endpoint.memberList({ signal, linearizable: false }).catch(() => null);
+  if (list === null) return [null];
+  const voters = list.members.filter(({ learner }) => !learner);
+  // S22: at this end of a tunnel, the URLs that the members advertise can belong to another etcd.
+  const isDirect = voters.some(
+    ({ id, clientUrls }) => id === memberId && clientUrls.includes(own.endpoint.url),
+  );
+  const others = isDirect ? voters.filter(({ id }) => id !== memberId) : [];
+  const probe = async (url: string): Promise<ReachedMember | null> => {
+    const endpoint = endpoints.at(url);
+    const status = await endpoint.status({ signal });
+    // A clone has the same IDs, but rarely the same leader in the same term.
+    const isSame =
+      status.clusterId === clusterId &&
+      status.leaderId === leaderId &&
+      status.raftTerm === raftTerm;
+    return isSame ? { endpoint, status } : null;
+  };
+  const urls = [...new Set([...givenUrls, ...others.flatMap(({ clientUrls }) => clientUrls)])];
+  const reached = [own, ...(await Promise.all(urls.map((url) => probe(url).catch(() => null))))];
+  return voters
+    .sort((first, second) => Number(first.id === leaderId) - Number(second.id === leaderId))
+    .map(({ id }) => reached.find((member) => member?.status.memberId === id) ?? null);
+}
+
+/** S36: a snapshot loads the member that sends it, and every write waits for the leader. */
+export async function preferFollower(
+  own: ReachedMember,
+  members: readonly (ReachedMember | null)[],
+  signal: AbortSignal,
+): Promise<ReachedMember> {
+  if (own.status.memberId !== own.status.leaderId) return own;
+  const followers = members.filter((member) => member !== null).filter((member) => member !== own);
+  const caughtUp = followers.map(async (member) => {
+    await member.endpoint.linearizableRead({ signal });
+    return member;
+  });
+  return Promise.any(caughtUp).catch(() => own);
+}

@@ -1,0 +1,36 @@
+import type { Guard } from './guard.ts';
+
+const file = 'test/integration/cluster/usage/advice.test.ts';
+
+export const usageGuards: readonly Guard[] = [
+  {
+    id: 'S37-only-events',
+    rule: 'S37',
+    guard: 'e2d usage suggests deleting only Events',
+    prevents: 'An operator pastes a command that deletes all Secrets of a namespace.',
+    file: 'src/cluster/usage/advise.ts',
+    find: "if (cause.name !== 'events') return [];",
+    without: '',
+    caughtBy: { file: 'test/unit/cluster/usage/advise.test.ts', test: 'only Events are deleted' },
+  },
+  {
+    id: 'S37-compaction-stops-at-backup',
+    rule: 'S37',
+    guard: 'a suggested compaction stops at the backup',
+    prevents: 'Following the advice leaves a gap in the change log.',
+    file: 'src/cluster/usage/analyze.ts',
+    find: 'Math.min(revision, backedUpRevision ?? revision)',
+    without: 'revision',
+    caughtBy: { file, test: 'a compaction stops at the backup' },
+  },
+  {
+    id: 'S37-keeps-corruption-alarm',
+    rule: 'S37',
+    guard: 'the suggested command checks the alarms before it clears them',
+    prevents: 'Clients read corrupt data again.',
+    file: 'src/cli/usage/advice-commands.ts',
+    find: ' && ! echo "$alarms" | grep CORRUPT',
+    without: '',
+    caughtBy: { file, test: 'no advice clears a corruption alarm' },
+  },
+];

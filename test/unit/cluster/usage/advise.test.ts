@@ -1,0 +1,33 @@
+import { expect, test } from 'vitest';
+import { type AdviceFacts, advise } from '../../../../src/cluster/usage/advise.ts';
+
+const size = 2 ** 30;
+
+function fullOf(kind: string, namespace = 'shop'): AdviceFacts {
+  const totals = { keys: 1_000, liveBytes: size, oldRevisions: 0, oldBytes: 0 };
+  return {
+    ...{ isFull: true, hasCorruptAlarm: false, quotaBytes: size, compactTo: 7 },
+    cause: { kind: 'live-data', name: kind, bytes: size, likelyWriter: null },
+    groups: [{ name: kind, prefix: `/registry/${kind}/${namespace}/`, kind, namespace, ...totals }],
+    bytes: { now: size, defragmented: size, compacted: size },
+  };
+}
+
+const stepsFor = (facts: AdviceFacts) => advise(facts).flatMap(({ steps }) => steps);
+
+test('S37: only Events are deleted, and only once etcd accepts writes', () => {
+  const room = [{ kind: 'raise-quota', bytes: 2 * size }, { kind: 'disarm' }];
+  expect(stepsFor(fullOf('secrets'))).toEqual(room);
+  expect(stepsFor(fullOf('events', '$(id)'))).toEqual(room);
+  expect(stepsFor(fullOf('events'))).toEqual([
+    ...room,
+    { kind: 'delete', program: 'kubectl', args: 'events --namespace shop --all' },
+  ]);
+  expect(stepsFor({ ...fullOf('events'), isFull: false, quotaBytes: 2 * size })).toEqual([]);
+});
+
+test('the quota is raised if the history cannot be compacted yet', () => {
+  const facts = { ...fullOf('pods'), bytes: { now: size, defragmented: size, compacted: 1 } };
+  expect(advise(facts)).toMatchObject([{ action: 'compact' }]);
+  expect(advise({ ...facts, compactTo: null })).toMatchObject([{ action: 'raise-quota' }]);
+});
