@@ -99,7 +99,7 @@ async function liveDataLines({ etcd, bounds }: QuorumConnection): Promise<readon
   const [inUse, quota] = [usage.inUseBytes, usage.quotaBytes].map(formatSize);
   return [
     `Live data uses ${inUse} of the ${quota} quota${describeLargestPrefixes(prefixes)}. ` +
-      'Defragmentation will not help for long: delete keys or raise the quota.',
+      'Defragmentation will not help for long: run "e2d usage" to see what does.',
   ];
 }
 

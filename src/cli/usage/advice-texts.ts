@@ -120,7 +120,8 @@ function describeQuota(bytes: number, report: UsageReport, { onNode }: Reach): s
   const size = formatSize(bytes);
   return [
     `Raise the quota to ${size}${report.quotaBytes === null ? ', if it is lower' : ''}: ${how}.`,
-    `Only one member may restart at a time. Each then needs up to ${size} of memory for the database,`,
+    'Only one member may restart at a time.',
+    `Each then needs up to ${size} of memory for the database,`,
     `and ${formatSize(2 * bytes)} of disk space to defragment it.`,
     ...(bytes > maxSuggestedQuotaBytes ? ['etcd suggests at most 8 GiB.'] : []),
   ].join(' ');

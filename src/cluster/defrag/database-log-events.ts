@@ -110,11 +110,11 @@ export function liveDataFullReport({
       `${mebibytes(quotaBytes)} quota is live data${describeLargestPrefixes(prefixes)}`,
     // The quota cannot be raised cluster-wide, because a full database rejects that write too.
     ...advise(
-      takeAction('delete-keys', 'Delete keys that you do not need.'),
       takeAction(
         'change-flags',
-        say`Or ${{ action: 'add-etcd-flag', name: 'quota-backend-bytes', value: 2 * quotaBytes }}.`,
+        say`${{ action: 'add-etcd-flag', name: 'quota-backend-bytes', value: 2 * quotaBytes }}.`,
       ),
+      takeAction('delete-keys', 'Or run "e2d usage", and ask the owner of that data to clean up.'),
     ),
   };
 }
@@ -188,7 +188,7 @@ function remedy({ sizeBytes, inUseBytes, quotaBytes }: QuotaUsageReport): string
     return `Run "e2d defrag" to release ${mebibytes(sizeBytes - inUseBytes)} of unused space`;
   }
   return (
-    'Delete keys that you do not need, or run ' +
+    'Run "e2d usage" to find the cause, or run ' +
     say`"${{ action: 'etcd-flag-command', name: 'quota-backend-bytes', value: 2 * quotaBytes }}" ` +
     'to raise the quota'
   );

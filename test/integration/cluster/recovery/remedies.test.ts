@@ -133,7 +133,8 @@ describe('S28: the remedy that status prints ends the wait', () => {
       },
       { what: 'the database is full', withinMs: 90_000, explain: () => node.explain() },
     );
-    expect((await awaitRemedies(node, 'space.full'))[0]).toMatchObject({ action: 'delete-keys' });
+    const remedies = await awaitRemedies(node, 'space.full');
+    expect(remedies.map(({ action }) => action)).toEqual(['change-flags', 'delete-keys']);
     const etcdctl = join(process.env['E2D_ETCD_BIN_DIR'], 'etcdctl');
     execFileSync(etcdctl, ['--endpoints', node.endpoint, 'del', '--prefix', '/flood/']);
     await waitUntil(() => node.gateway.put('/after', 'x', 5_000), {

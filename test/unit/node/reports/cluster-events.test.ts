@@ -265,7 +265,7 @@ describe('a full database', () => {
           level: 'error',
           news: 'database.freed',
           sentence: expect.stringMatching(
-            /live data uses 16\.2 MiB of the 19\.1 MiB quota.*\. Delete keys/,
+            /live data uses 16\.2 MiB of the 19\.1 MiB quota.*\. Run "e2d usage"/,
           ),
         },
       ],
@@ -280,7 +280,7 @@ describe('a full database', () => {
     expect(eventsOf(run.done('freeSpace', outcome))).toMatchObject([
       {
         ...refused,
-        sentence: expect.stringMatching(/18\.1 MiB of the 19\.1 MiB quota is live data\. Delete/),
+        sentence: expect.stringMatching(/18\.1 MiB of the 19\.1 MiB quota is live data\. Add/),
       },
     ]);
     run.elapse('spaceRetry');

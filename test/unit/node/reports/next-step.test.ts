@@ -229,12 +229,12 @@ describe('the next action in the status', () => {
     );
   });
 
-  test('asks the operator to delete keys while most of the quota is in use', () => {
+  test('asks the operator to find the cause while most of the quota is in use', () => {
     const room = { sizeBytes: 17e6, inUseBytes: 17e6, quotaBytes: 20e6 };
     const run = voter();
     expect(statusReport(run.snapshot, { ...inputs, room }).warnings).toEqual([
       expect.stringMatching(
-        /^live data uses 16\.2 MiB of the 19\.1 MiB database quota\. .*\. Delete keys/,
+        /^live data uses 16\.2 MiB of the 19\.1 MiB database quota\. .*\. Run "e2d usage"/,
       ),
     ]);
     const later = { ...room, inUseBytes: 9e6 };
