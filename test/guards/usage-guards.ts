@@ -24,6 +24,16 @@ export const usageGuards: readonly Guard[] = [
     caughtBy: { file, test: 'a compaction stops at the backup' },
   },
   {
+    id: 'S37-unread-backup',
+    rule: 'S37',
+    guard: 'no compaction is suggested while the backup store cannot be read',
+    prevents: 'A compaction discards the revisions that a stalled backup still needs.',
+    file: 'src/cli/usage/backed-up-revision.ts',
+    find: 'return 0;',
+    without: 'return null;',
+    caughtBy: { file, test: 'a compaction stops at the backup' },
+  },
+  {
     id: 'S37-keeps-corruption-alarm',
     rule: 'S37',
     guard: 'the suggested command checks the alarms before it clears them',

@@ -72,16 +72,17 @@ function verdictOf(report: UsageReport): string[] {
   const isHistory = cause.kind === 'old-revisions' || cause.kind === 'rewritten-key';
   const awaitsBackup = isHistory && (backedUpRevision ?? revision) < revision;
   const isLive = source.kind === 'cluster';
+  const backupLimit =
+    backedUpRevision === 0
+      ? 'No revision is known to be backed up. To compact, run this command again once one is.'
+      : `The backup has reached revision ${backedUpRevision} of ${revision}. ` +
+        'To compact the later revisions, run this command again once it has them.';
   const sentences: (readonly [applies: boolean, text: string])[] = [
     [advice.length === 0 && !source.isRebuilt && !awaitsBackup, 'Nothing needs to be done.'],
     [isFull && isLive, 'etcd rejects writes.'],
     [isFull && source.isLocalNode === true, 'e2d also tries to free space automatically.'],
     [advice.length > 0 && !isLive, 'The cluster may have changed since.'],
-    [
-      awaitsBackup,
-      `The backup has reached revision ${backedUpRevision} of ${revision}. ` +
-        'To compact the later revisions, run this command again once it has them.',
-    ],
+    [awaitsBackup, backupLimit],
   ];
   return sentences.flatMap(([applies, text]) => (applies ? [text] : []));
 }

@@ -10,7 +10,10 @@ import type { SourceContext } from './source.ts';
 
 const storeTimeoutMs = 30_000;
 
-/** Asks the node, or else the backup store, how far a cluster is backed up. Null if unknown. */
+/**
+ * Asks the node, or else the backup store, how far a cluster is backed up. Null if no backup is
+ * known. S37: a backup that cannot be read may lack any revision, so that counts as 0.
+ */
 export async function backedUpRevisionOf(
   clusterId: string,
   nodeReport: StatusReport | null,
@@ -20,11 +23,12 @@ export async function backedUpRevisionOf(
   const report = nodeReport ?? (await namedBackup(session, invocation));
   const health = report?.cluster.id === clusterId ? report.snapshots?.health : undefined;
   const reported = health?.restorableRevision ?? null;
-  if (reported !== null || session.values['snapshot-backup-url'] === undefined) return reported;
+  if (reported !== null) return reported;
+  if (session.values['snapshot-backup-url'] === undefined) return health ? 0 : null;
   return readFromStore(clusterId, context).catch((error: unknown) => {
     session.signal.throwIfAborted();
     printWarnings([`Cannot tell how far the cluster is backed up: ${textOf(error)}`], invocation);
-    return null;
+    return 0;
   });
 }
 

@@ -99,6 +99,10 @@ test('S37: a compaction stops at the backup, which gives the same diagnosis', as
     await expect(paste([line], { ETCDCTL_ENDPOINTS: etcd.url })).rejects.toThrow(/No such file/);
 
   await rewrite();
+  const unreadable = ['--snapshot-backup-url', `file://${await etcd.save()}/store`];
+  const { out } = await callE2d('usage', '--json', ...etcd.source, ...unreadable);
+  expect(JSON.parse(out)).toMatchObject({ backedUpRevision: 0 });
+  expect(out).not.toContain('compact --physical');
   const before = await usageOf(...flags);
   await paste(before.advice[0]?.commands ?? []);
   const after = await usageOf(...flags);
