@@ -64,11 +64,11 @@ function linesWithLongLiterals(source: ts.SourceFile): ReadonlySet<number> {
 }
 
 const COMMAND_FOR_OTHERS =
-  /"e2d [^"\n]*" (there|on(?! this node))\b|\b[Oo]n (each|every|all|any|that|another|the other|\$\{)[^.;:"\n]*, run "e2d /;
+  /("e2d [^"\n]*"|[Rr]un "?\$\{[^}\n]*\}"?) (there|on(?! this node))\b|\b[Oo]n (each|every|all|any|that|another|the other|\$\{)[^.;:"\n]*, run "e2d /;
 
 /** The command line adds the flags of the queried node to every command in prose. */
 export function findProseForOtherNodes({ path, text }: SourceFile): readonly Violation[] {
-  const messages = text.replace(/^\s*(\/\/|\/?\*).*/gm, '').replace(/['`] \+\s+['`]/g, '');
+  const messages = text.replace(/^\s*(\/\/|\/?\*).*/gm, '').replace(/['`] \+\s+(say)?['`]/g, '');
   const [found] = COMMAND_FOR_OTHERS.exec(messages) ?? [];
   return found ? [`${path}: ${found}: use runOn() or runThere() for another node`] : [];
 }

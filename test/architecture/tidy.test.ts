@@ -137,6 +137,7 @@ describe('each of these checks', () => {
   test.each([
     [`'Run "e2d recover" on n2'`, 1],
     [`'Run "e2d recover" ' +\n  'there'`, 1],
+    [`run \${leave} on a running member`, 1],
     [`'On every node, stop e2d, run "e2d reset"'`, 1],
     [`'Run "e2d recover" on this node'`, 0],
   ])('finds in %j %i commands for another node', (text, count) => {

@@ -123,7 +123,7 @@ async function checkIdentity(config: NodeConfig, { findings }: CheckContext): Pr
   const saved = await readIdentity(stateDir);
   const started = { name, peerUrl: urls.peerAdvertise, requiredSize, dataDir };
   const found = identityAtStart(started, saved && withIdsOfData(saved, data), data);
-  if (found.kind === 'refused') findings.problems.push(`${found.sentence} ${found.remedy}`);
+  if (found.kind === 'refused') findings.problems.push(say`${found.sentence} ${found.remedy}`);
   await checkMigrationStep(config);
 }
 

@@ -182,7 +182,7 @@ export class EtcdSelector {
     }
     const panic = await v2EntryConflict(found.version, this.#config, signal);
     if (panic !== null) {
-      const cause = `${panic.sentence}. To fix this, ${panic.remedy}`;
+      const cause = say`${panic.sentence}. To fix this, ${panic.remedy}`;
       return (await this.#fallBack(cause, signal, desired)) ?? found;
     }
     const failure =

@@ -1,3 +1,4 @@
+import { runOn } from '../../../machines/advice/wording.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import {
   decideReset,
@@ -61,12 +62,13 @@ function refusalOf(
   { name }: Membership,
   { dataDir, stateDir }: ResetNode,
 ): E2dError {
-  const leave = quotedCommand('node', 'leave', name ?? 'NAME', '--wait');
+  const leave = ['node', 'leave', name ?? 'NAME', '--wait'] as const;
   const choices =
-    `To remove only this node, run ${leave} on a running member, then reset this node. ` +
-    'To discard the whole cluster, ' +
+    say`To remove only this node, ${runOn('a running member', ...leave)}, ` +
+    'then reset this node. To discard the whole cluster, ' +
     say`first ${{ action: 'stop', on: 'every member', withEtcd: true }}.`;
-  const leaveFirst = `To keep the cluster running without this node, first run ${leave}.`;
+  const leaveHere = quotedCommand(...leave);
+  const leaveFirst = `To keep the cluster running without this node, first run ${leaveHere}.`;
   switch (decision.blocker) {
     case 'e2d-running':
       return refused(

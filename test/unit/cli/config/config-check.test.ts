@@ -204,6 +204,11 @@ test('compares the options with a node’s data, and tolerates no mistake', asyn
     expect.stringContaining('known to its cluster with --name n1'),
     expect.stringContaining('has no value'),
   ]);
+  await writeIdentity(join(dataDir, 'e2d'), newIdentity(node, 'abcdef', {}));
+  mkdirSync(join(dataDir, 'member/snap'), { recursive: true });
+  write('data/member/snap/db', 'data');
+  const resized = await check(lines('host: 127.0.0.1', 'bootstrap-addrs: 127.0.0.2'), '-n', '3');
+  expect(resized.errors).toContainEqual(expect.stringContaining('"e2d cluster set --size 3"'));
 });
 
 test('a new single node may list itself as its bootstrap address', async () => {
