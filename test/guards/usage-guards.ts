@@ -1,6 +1,6 @@
 import type { Guard } from './guard.ts';
 
-const file = 'test/integration/cluster/usage/advice.test.ts';
+const file = 'test/unit/cluster/usage/advise.test.ts';
 
 export const usageGuards: readonly Guard[] = [
   {
@@ -11,14 +11,14 @@ export const usageGuards: readonly Guard[] = [
     file: 'src/cluster/usage/advise.ts',
     find: "if (cause.name !== 'events') return [];",
     without: '',
-    caughtBy: { file: 'test/unit/cluster/usage/advise.test.ts', test: 'only Events are deleted' },
+    caughtBy: { file, test: 'only Events are deleted' },
   },
   {
     id: 'S37-compaction-stops-at-backup',
     rule: 'S37',
     guard: 'a suggested compaction stops at the backup',
     prevents: 'Following the advice leaves a gap in the change log.',
-    file: 'src/cluster/usage/analyze.ts',
+    file: 'src/cluster/usage/advise.ts',
     find: 'Math.min(revision, backedUpRevision ?? revision)',
     without: 'revision',
     caughtBy: { file, test: 'a compaction stops at the backup' },

@@ -42,6 +42,15 @@ export function advise(facts: AdviceFacts): Advice[] {
   return needsQuota ? [room, ...deleteEvents(facts)] : [room];
 }
 
+/** S37: the backup could never read the revisions that a later compaction discards. */
+export function compactionTarget(
+  history: Pick<DatabaseUsage, 'revision' | 'compactedRevision' | 'backedUpRevision'>,
+): number | null {
+  const { revision, compactedRevision, backedUpRevision } = history;
+  const target = Math.min(revision, backedUpRevision ?? revision);
+  return target > compactedRevision ? target : null;
+}
+
 function largerQuota(quotaBytes: number, sizeBytes: number): number {
   // A database can outgrow its quota, for example if it was restored into a smaller one.
   return Math.ceil(Math.max(2 * quotaBytes, 1.5 * sizeBytes) / 2 ** 20) * 2 ** 20;

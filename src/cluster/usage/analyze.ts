@@ -6,7 +6,7 @@ import { readDatabaseEnd, readDatabaseHistory } from '../../adapters/etcd/data-d
 import { type PageCounts, scanRecords } from '../../adapters/etcd/data-dir/database-records.ts';
 import { hasTrailer, sectorBytes } from '../backup/formats/bolt.ts';
 import { keyNamed, printableKey } from '../backup/key-history/key-names.ts';
-import { advise } from './advise.ts';
+import { advise, compactionTarget } from './advise.ts';
 import { whileCheckingTrailer } from './check-trailer.ts';
 import { Directories } from './directories.ts';
 import { findCause } from './find-cause.ts';
@@ -80,15 +80,14 @@ async function analyze(request: UsageRequest, fileBytes: number): Promise<Databa
   const live = sizes.compacted();
   const [now, defragmented] = isRebuilt ? [live, live] : [databaseBytes, sizes.defragmented()];
   const cause = findCause({ ...whole, table, survey, leases, bytes: { now, defragmented, live } });
-  // S30: the backup could never read the revisions that a later compaction discards.
-  const compactTo = Math.min(revision, backedUpRevision ?? revision);
+  const compactTo = compactionTarget({ revision, compactedRevision, backedUpRevision });
   const advice = advise({
     ...{ isFull, hasCorruptAlarm, quotaBytes, cause, groups: whole.groups },
-    compactTo: compactTo > compactedRevision ? compactTo : null,
+    compactTo,
     bytes: {
       now: Math.max(now, request.largestMemberBytes ?? 0),
       defragmented,
-      compacted: compactTo < revision ? sizes.compacted(survey.recordsAfterBackup) : live,
+      compacted: survey.recordsAfterBackup > 0 ? sizes.compacted(survey.recordsAfterBackup) : live,
     },
   });
   return {

@@ -1,5 +1,11 @@
+import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { type AdviceFacts, advise } from '../../../../src/cluster/usage/advise.ts';
+import { commandsOf, unknownReach } from '../../../../src/cli/usage/advice-commands.ts';
+import {
+  type AdviceFacts,
+  advise,
+  compactionTarget,
+} from '../../../../src/cluster/usage/advise.ts';
 
 const size = 2 ** 30;
 
@@ -30,4 +36,22 @@ test('the quota is raised if the history cannot be compacted yet', () => {
   const facts = { ...fullOf('pods'), bytes: { now: size, defragmented: size, compacted: 1 } };
   expect(advise(facts)).toMatchObject([{ action: 'compact' }]);
   expect(advise({ ...facts, compactTo: null })).toMatchObject([{ action: 'raise-quota' }]);
+});
+
+test('S37: a compaction stops at the backup', () => {
+  const targets = [null, 12, 7, 3].map((backedUpRevision) =>
+    compactionTarget({ revision: 10, compactedRevision: 3, backedUpRevision }),
+  );
+  expect(targets).toEqual([10, 10, 7, null]);
+});
+
+test.each([
+  ['echo alarm:NOSPACE', true],
+  ['echo alarm:NOSPACE; echo alarm:CORRUPT', false],
+  ['false', false],
+])('S37: no advice clears a corruption alarm, if the listing is: %s', (listing, isCleared) => {
+  const etcdctl = `etcdctl() { if [ $2 = list ]; then ${listing}; else echo cleared; fi; }`;
+  const lines = commandsOf({ kind: 'disarm' }, { ...unknownReach, url: 'unused' });
+  const { stdout } = spawnSync('sh', ['-c', [etcdctl, ...lines].join('\n')]);
+  expect(stdout.includes('cleared')).toBe(isCleared);
 });
