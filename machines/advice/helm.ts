@@ -124,6 +124,7 @@ const versionSteps = {
   'use-etcd': newImage,
   'change-etcd': newImage,
   'install-etcd': newImage,
+  'version-request': ({ version }) => `an image that has etcd ${version} (image.tag)`,
   'version-option': () => 'image.tag',
   'reinstall-etcd': ({ version }) =>
     `that is expected while a new image.tag is rolled out. Complete the upgrade, or go back to an image with etcd ${version}`,
@@ -137,6 +138,8 @@ const secretSteps = {
   'login-options': () => 'auth.enabled, auth.user and auth.existingSecret',
   'tls-options': () => 'tls.enabled, with tls.existingSecret or tls.certManager',
   'without-tls': () => 'with tls.enabled=false',
+  'gateway-certificate': () =>
+    'without a CN in its Secret and restart the pod, or upgrade the release with gateway.enabled=false',
   'password-file': () => 'the password in the Secret that auth.existingSecret names',
   'renew-certificate': () =>
     'renew it in its Secret (tls.existingSecret), or check why cert-manager has not',

@@ -26,6 +26,7 @@ export const shellTerms: TermTable = {
       : `${spelling}${name === 'tls-migration' ? '=' : ' '}${shellQuote(value)}`,
   options: ({ names }) => joinWithAnd(names.map((name) => `--${name}`)),
   'command-option': ({ name }) => `--${name}`,
+  'version-request': ({ version }) => e2d(['cluster', 'set', '--etcd-version', version]),
   'version-option': () => '--etcd-version',
   'etcd-flag': ({ name }) => `--${name} in --etcd-extra-args`,
   variable: () => 'environment variable',
@@ -39,6 +40,8 @@ export const shellTerms: TermTable = {
   'login-options': () => '--etcd-user and --etcd-password-file',
   'tls-options': () => '--ca-cert, --server-cert, --server-key, --peer-cert and --peer-key',
   'without-tls': () => 'without TLS flags',
+  'gateway-certificate': () =>
+    'from "e2d pki gencerts --grpc-gateway" or turn the gateway off, and restart etcd',
   'password-file': () => 'the password file',
   'resize-command': ({ size }) => e2dCommand('cluster', 'set', '--size', size),
   'etcd-flag-command': ({ name, value }) =>

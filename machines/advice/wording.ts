@@ -20,6 +20,8 @@ interface Terms {
   options: { readonly names: readonly string[] };
   'command-option': { readonly name: string };
   'version-option': object;
+  /** What moves a running cluster to this version of etcd. */
+  'version-request': { readonly version: string };
   'etcd-flag': { readonly name: string };
   variable: object;
   machine: object;
@@ -34,6 +36,8 @@ interface Terms {
   'tls-options': object;
   'without-tls': object;
   'password-file': object;
+  /** Which server certificate makes the JSON gateway safe, and the alternative. */
+  'gateway-certificate': object;
   /** The commands have no quotes around them. */
   'resize-command': { readonly size: number | string };
   'etcd-flag-command': { readonly name: string; readonly value: string | number };

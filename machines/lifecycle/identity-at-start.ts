@@ -241,12 +241,13 @@ function refuseChange({
   dataDir,
 }: Record<'flag' | 'known' | 'given' | 'dataDir', string>): RefusedStart | null {
   if (known === given) return null;
+  const text =
+    `Start it with ${flag} ${known}. If this is a new node, give it its own data directory ` +
+    `instead of ${dataDir}.`;
   return {
     kind: 'refused',
     sentence: `This node is known to its cluster with ${flag} ${known}, but was started with ${given}.`,
     code: 'E2D_IDENTITY_CHANGED',
-    remedy:
-      `Start it with ${flag} ${known}. If this is a new node, give it its own data directory ` +
-      `instead of ${dataDir}.`,
+    remedy: [{ action: 'earlier-values', name: known, text }],
   };
 }

@@ -222,11 +222,15 @@ export function withoutUnconfirmedPlans({
 }
 
 /** Returns the next step of a rollback plan, given what this node knows about its peers. */
-export function rollbackPlanStep(facts: RollbackFacts): PlanStep {
+export function rollbackPlanStep(
+  facts: RollbackFacts,
+  platform?: LifecycleFacts['platform'],
+): PlanStep {
   const restore = { choice: null, hasFetched: true, order: facts.order };
   const isCalledOff = facts.order?.kind === 'callOff';
   const { identity } = facts;
   return planStep({
+    platform,
     identity,
     peers: withoutUnconfirmedPlans(facts),
     nonce: '',

@@ -1,3 +1,5 @@
+import type { Platform } from '../advice/platform.ts';
+import { sayOn } from '../advice/render.ts';
 import type { ClusterDesiredState } from '../desired-state.ts';
 import { quotedCommand } from '../suggested-command.ts';
 
@@ -28,19 +30,24 @@ export function withFullStop(text: string): string {
 }
 
 /** Tells an operator how to retry or withdraw a request that failed. */
-export function withdrawalAdvice({
-  settings = { flags: {} },
-  wantedSettings = settings,
-}: Pick<ClusterDesiredState, 'settings' | 'wantedSettings'>): string {
+export function withdrawalAdvice(
+  {
+    settings = { flags: {} },
+    wantedSettings = settings,
+  }: Pick<ClusterDesiredState, 'settings' | 'wantedSettings'>,
+  platform?: Platform,
+): string {
   const names = Object.keys({ ...settings.flags, ...wantedSettings.flags });
   const flags = names
     .filter((name) => settings.flags[name] !== wantedSettings.flags[name])
     .flatMap((name) => ['--etcd', `${name}=${settings.flags[name] ?? ''}`]);
   const { version = wantedSettings.version } = settings;
+  const previous = sayOn(platform)`${{ action: 'version-request', version: String(version) }}`;
   const commands = [
-    ...(version === wantedSettings.version ? [] : [['--etcd-version', String(version)]]),
-    ...(flags.length === 0 ? [] : [flags]),
-  ].map((args) => quotedCommand('cluster', 'set', ...args));
+    ...(version === wantedSettings.version ? [] : [previous]),
+    // Requested flags override the Helm chart's values, so only the command withdraws them.
+    ...(flags.length === 0 ? [] : [quotedCommand('cluster', 'set', ...flags)]),
+  ];
   const retry = 'Fix the cause and repeat the request';
   return commands.length === 0
     ? `${retry}.`

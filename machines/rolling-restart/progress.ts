@@ -346,7 +346,10 @@ export function restartsUnderWay(context: SettingsView): RestartReport | null {
     done: namesOf(members.filter((member) => runsAsRequested(member, context))),
     left: namesOf(members.filter((member) => !runsAsRequested(member, context))),
     refusedBy: isDown ? [identity.name] : refusedBy,
-    ...(fallbacks.length > 0 && { fallbacks, advice: withdrawalAdvice(identity) }),
+    ...(fallbacks.length > 0 && {
+      fallbacks,
+      advice: withdrawalAdvice(identity, context.settings.platform),
+    }),
     ...(blocker === undefined ? {} : { obstacle: blocker }),
   };
 }

@@ -1,4 +1,4 @@
-import { machine, option } from '../../../machines/advice/wording.ts';
+import { machine, option, outsideHelm } from '../../../machines/advice/wording.ts';
 import type { Clock } from '../../base/clock/clock.ts';
 import { startPolling } from '../../base/clock/polling.ts';
 import { hostPort, parseAddress } from '../../base/config/address.ts';
@@ -127,7 +127,7 @@ class Source {
       listedAddress === undefined
         ? null
         : say`${this.#method.name} lists this ${machine} as ${listedAddress}, but the node advertises ` +
-          say`${advertisedHost ?? access.own}: set the correct address with ${option('host')}`;
+          say`${advertisedHost ?? access.own}${outsideHelm(': set the correct address with --host')}`;
     if (addressWarning !== null && addressWarning !== this.addressWarning)
       log.warn(`${addressWarning}.`);
     this.addressWarning = addressWarning;

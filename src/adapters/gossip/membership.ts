@@ -249,7 +249,7 @@ export class Membership {
         : formatAddress({ addr: bytesToIp(at.addr) ?? '?', port: at.port });
     const message =
       `two nodes are named ${alive.node}, at ${where(known)} and at ${where(alive)}; the ` +
-      'second is ignored until the first is gone or each has a unique --name';
+      'second is ignored until the first is gone';
     this.#deps.problems.report('nameConflict', `${alive.node} ${where(alive)}`, message);
   }
 

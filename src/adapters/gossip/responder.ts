@@ -36,9 +36,7 @@ export class Responder {
     const targetName = JSON.stringify(ping.node.slice(0, 64));
     const ownAddress = socketAddressOf(table.self);
     const where = ownAddress === undefined ? 'its own address' : formatAddress(ownAddress);
-    const message =
-      `this node, ${name}, receives pings for node ${targetName} at ${where}: if both are running, ` +
-      'give each a unique address with --host';
+    const message = `this node, ${name}, receives pings for node ${targetName} at ${where}`;
     problems.report('misaddressedPing', ping.node.slice(0, 64), message);
     return false;
   }

@@ -1,10 +1,10 @@
-import { option } from '../../../machines/advice/wording.ts';
+import { option, outsideHelm } from '../../../machines/advice/wording.ts';
 import { say } from '../errors/say.ts';
 
 /** Flags that e2d must set itself for safety, with what to use instead. */
 const managedFlags: Readonly<Record<string, string>> = {
-  name: say`use ${option('name')}`,
-  'data-dir': say`use ${option('data-dir')}`,
+  name: say`${outsideHelm('use --name')}`,
+  'data-dir': say`${outsideHelm('use --data-dir')}`,
   'wal-dir': say`use e2d's ${option('wal-dir')}`,
   'config-file': 'etcd would ignore every other flag',
   'force-new-cluster': 'it would create a second cluster from the same data',
@@ -87,5 +87,5 @@ export function extraArgumentProblems(
 
 function managedFlagProblem(flag: string): string | null {
   const hint = Object.hasOwn(managedFlags, flag) ? managedFlags[flag] : undefined;
-  return hint === undefined ? null : `etcd's --${flag} is managed by e2d: ${hint}`;
+  return hint === undefined ? null : `etcd's --${flag} is managed by e2d: ${hint || 'remove it'}`;
 }

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { machine, option } from '../../../machines/advice/wording.ts';
+import { machine, outsideHelm } from '../../../machines/advice/wording.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import { say } from '../errors/say.ts';
 import { isLinkLocal, isLoopback, isUnspecified, parseAddress } from './address.ts';
@@ -59,7 +59,7 @@ export async function chooseHost(
     return resolve(optionLabel('client-addr', origins), client, { ...request, findings });
   }
   findings.missing.push(
-    say`No active network interface has a non-loopback address. Set ${option('host')} to the address to use.`,
+    say`No active network interface has a non-loopback address.${outsideHelm(' Set --host to the address to use.')}`,
   );
   return undefined;
 }

@@ -1,5 +1,5 @@
 import { createServer, isIP } from 'node:net';
-import { machine, option } from '../../../machines/advice/wording.ts';
+import { machine, outsideHelm } from '../../../machines/advice/wording.ts';
 import { say } from '../errors/say.ts';
 import { isUnspecified } from './address.ts';
 import { tcpListeners } from './host-of.ts';
@@ -16,12 +16,11 @@ export async function missingAddress(config: ListenConfig): Promise<string | nul
   const others = [gossip.host, ...(remoteControl === null ? [] : [remoteControl.host])];
   const ip = (await missingEtcdAddress(urls)) ?? (await firstMissing(others));
   if (ip === null) return null;
-  return (
-    say`Cannot listen on ${ip}, because this ${machine} does not have that address. If ` +
-    say`that is permanent, set ${option('host')} to one of its addresses. Behind NAT, set ` +
-    say`${option('listen-client-addr')}, ${option('listen-peer-addr')} and ` +
-    say`${option('listen-gossip-addr')}.`
+  const advice = outsideHelm(
+    ' If that is permanent, set --host to one of its addresses. Behind NAT, set ' +
+      '--listen-client-addr, --listen-peer-addr and --listen-gossip-addr.',
   );
+  return say`Cannot listen on ${ip}, because this ${machine} does not have that address.${advice}`;
 }
 
 /** Returns etcd's first listen address that the machine does not have, or null. */

@@ -27,7 +27,7 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
   E2D_ALREADY_RUNNING: {
     exit: 1,
     sentence: 'Another e2d is using the state directory.',
-    remedy: say`Stop it, or give each node its own ${option('data-dir')} and ${option('state-dir')}.`,
+    remedy: say`Stop it${outsideHelm(', or give each node its own --data-dir and --state-dir')}.`,
   },
   E2D_ANNOUNCEMENT_TOO_LONG: {
     exit: 1,
@@ -117,9 +117,7 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
   E2D_GOSSIP_ADDR: {
     exit: 1,
     sentence: 'Cannot listen on the gossip address.',
-    remedy:
-      'Stop the process that uses the port, or change the port in ' +
-      say`${option('gossip-addr')} and in the other nodes' ${option('bootstrap-addrs')}.`,
+    remedy: say`Stop the process that uses the port${outsideHelm(", or change the port in --gossip-addr and in the other nodes' --bootstrap-addrs")}.`,
   },
   E2D_GOSSIP_KEY: {
     exit: 1,

@@ -23,19 +23,24 @@ export async function readRanges(
   return withStore(
     { values, environment, signal },
     invocation,
-    async ({ snapshots }) => {
-      const backup = await BackupReader.open(snapshots, { signal });
-      const requester = backup.requester(restoreTargetFor(null, backup));
-      const lineages = [status.cluster.lineage ?? ''];
-      const histories = await backup.histories({ ...requester, lineages, isLineageCertain: true });
-      if ('kind' in histories) return [];
-      for (const { lineage } of histories) await backup.listLogs(lineage);
-      const split = [];
-      for (const history of histories) split.push(await backup.branches(history, requester));
-      return split
-        .flatMap((branches) => rangesOfBranches(branches, requester))
-        .filter(({ isUndated }) => !isUndated);
-    },
+    async ({ snapshots }) =>
+      rangesOfLineage(await BackupReader.open(snapshots, { signal }), status.cluster.lineage ?? ''),
     status,
   );
+}
+
+export async function rangesOfLineage(
+  backup: BackupReader,
+  current: string,
+): Promise<readonly RestorableRange[]> {
+  const requester = backup.requester(restoreTargetFor(null, backup));
+  const lineages = [current];
+  const histories = await backup.histories({ ...requester, lineages, isLineageCertain: true });
+  if ('kind' in histories) return [];
+  for (const { lineage } of histories) await backup.listLogs(lineage);
+  const split = [];
+  for (const history of histories) split.push(await backup.branches(history, requester));
+  return split
+    .flatMap((branches) => rangesOfBranches(branches, requester))
+    .filter(({ isUndated }) => !isUndated);
 }

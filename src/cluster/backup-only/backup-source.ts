@@ -51,6 +51,7 @@ import {
 const checkEveryMs = 2_000;
 /** An election takes less. A member that fails for longer is replaced by another. */
 const maxFailingMs = 5_000;
+const slowStoreMs = 10_000;
 const uploadTimeoutMs = 30_000;
 const cleanUpTimeoutMs = 10_000;
 const pruneEveryMs = 60_000;
@@ -125,8 +126,8 @@ export class BackupSource {
     const previous = this.#current;
     previous?.endpoint.close();
     // The cluster may be gone, so the changes that were received come first.
-    await this.#uploadReceived(signal).catch(() => undefined);
-    const cluster = await this.#knownCluster(signal);
+    await this.#awaitStore(this.#uploadReceived(signal)).catch(() => undefined);
+    const cluster = await this.#awaitStore(this.#knownCluster(signal));
     const known = { failedUrl: previous?.endpoint.url, foreign: this.#others.found, ...cluster };
     this.#awaited = 'etcd';
     const source = await open(this.#deps, known, signal).finally(() => {
@@ -134,7 +135,7 @@ export class BackupSource {
     });
     const { endpoint, status, reading } = source;
     try {
-      const listing = await this.#listStore(signal);
+      const listing = await this.#awaitStore(this.#listStore(signal));
       if (previous === null) await this.#cleanUp(listing, signal);
       const continued = await this.#findLineage(source, signal).catch((error: unknown) => {
         // S1: an outage of the backup store ends no lineage. etcd keeps the changes meanwhile.
@@ -156,6 +157,15 @@ export class BackupSource {
       if (isFullError(error)) await this.#makeRoom(signal);
       throw error;
     }
+  }
+
+  /** A backup store that accepts connections and never answers fails only much later. */
+  #awaitStore<Result>(request: Promise<Result>): Promise<Result> {
+    const { clock, log } = this.#deps;
+    const warn = () =>
+      log.warn('Waiting for the backup store to answer. Nothing is backed up until it does.');
+    const timer = clock.setTimeout(warn, slowStoreMs);
+    return request.finally(() => clock.clearTimeout(timer));
   }
 
   /** The backup matters more, so this has little time, and the next start continues it. */

@@ -1,7 +1,6 @@
 import { option, words } from '../../../machines/advice/wording.ts';
 import type { HostCheck } from '../../../machines/disk-facts.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
-import { quotedCommand } from '../../../machines/suggested-command.ts';
 import { mayPanicAfter, panicsOnV2Entries } from '../../../machines/versions/v2-entries.ts';
 import {
   hasDowngrade,
@@ -57,7 +56,7 @@ export async function v2EntryConflict(
   return {
     sentence: `etcd ${version} would panic on a v2 entry that etcd 3.5 left in the WAL`,
     remedy:
-      `upgrade from a running etcd ${last} with ${quotedCommand('cluster', 'set', '--etcd-version', version)}, ` +
+      say`upgrade from a running etcd ${last} with ${{ action: 'version-request', version }}, ` +
       'which first forces a Raft snapshot',
   };
 }

@@ -1,3 +1,4 @@
+import { machine, outsideHelm } from '../../../machines/advice/wording.ts';
 import type { Member, MemberId, MemberList, Peer } from '../../../machines/facts.ts';
 import { refuseWhileAddressIsShared } from '../../../machines/membership/refuse-change.ts';
 import { isListedAt, memberName, runsWithQuorum, votersOf } from '../../../machines/quorum.ts';
@@ -14,6 +15,7 @@ import { firstWithQuorum } from '../../adapters/etcd/client/require-quorum.ts';
 import { forbidsLearners } from '../../adapters/etcd/flags/forbids-learners.ts';
 import { queryMembers } from '../../adapters/etcd/probes/member-statuses.ts';
 import { startedFlags } from '../../adapters/etcd/process/started-flags.ts';
+import { say } from '../../base/errors/say.ts';
 
 /** A node, with what it knows about the flags of its own etcd. */
 export type FlaggedNode = Pick<Peer, 'name' | 'peerUrl' | 'liveness' | 'forbidsLearners'>;
@@ -116,8 +118,8 @@ export async function refuseFailingJoin(
   );
   if (reachable.length === 0) {
     return refused(
-      'other machines cannot reach any remaining member at its client URL, which is set by ' +
-        "--client-addr, or by etcd's --advertise-client-urls",
+      say`other ${machine}s cannot reach any remaining member at its client URL` +
+        say`${outsideHelm(", which is set by --client-addr, or by etcd's --advertise-client-urls")}`,
     );
   }
   try {

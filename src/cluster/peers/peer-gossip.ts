@@ -16,6 +16,7 @@ import type { NodeConfig } from '../../base/config/node-config.ts';
 import type { Log } from '../../base/log/create-log.ts';
 import type { GossipSearch, NodeGossip } from '../shared/gossip.ts';
 import { decodeAnnouncement, encodeAnnouncement } from './announcement-codec.ts';
+import { describeGossipProblem } from './gossip-advice.ts';
 
 const leaveTimeoutMs = 1_500;
 /** The most gossip warnings in a status, because anyone can send unreadable messages. */
@@ -261,7 +262,7 @@ export class PeerGossip implements NodeGossip {
    * announcement.
    */
   warnings(): readonly string[] {
-    const problems = this.#gossip.activeProblems().map(({ message }) => message);
+    const problems = this.#gossip.activeProblems().map(describeGossipProblem);
     const more = problems.length - maxGossipWarnings;
     const shownProblems = problems
       .slice(0, maxGossipWarnings)

@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import { option, words } from '../../../machines/advice/wording.ts';
 import type { Identity } from '../../../machines/facts.ts';
 import { createGossip } from '../../adapters/gossip/gossip.ts';
 import { GossipError } from '../../adapters/gossip/gossip-error.ts';
@@ -10,6 +11,7 @@ import { reachableAddresses } from '../../base/config/hosts.ts';
 import type { GossipConfig, NodeConfig } from '../../base/config/node-config.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import type { Log } from '../../base/log/create-log.ts';
+import { describeGossipProblem } from './gossip-advice.ts';
 import { persistKnownAddresses, readKnownAddresses } from './known-addresses.ts';
 import { PeerGossip, poolConfig } from './peer-gossip.ts';
 import { isSingleNode } from './single-node.ts';
@@ -32,7 +34,9 @@ export async function joinRealGossip(
   const gossip = inFamilyOfPeers(config.gossip, known);
   const settings = poolConfig({ ...config, gossip }, identity.name);
   const pool = createGossip({ ...settings, keyring, incarnation });
-  pool.problems$.subscribe(({ code, subject, message }) => log.warn({ code, subject }, message));
+  pool.problems$.subscribe((problem) =>
+    log.warn({ code: problem.code, subject: problem.subject }, describeGossipProblem(problem)),
+  );
   const options = { known, log, listensOnly: isSingleNode(config, identity) };
   const peers = await PeerGossip.start(identity.name, pool, options).catch((error) => {
     throw error instanceof GossipError ? gossipStartError(error) : error;
@@ -81,9 +85,10 @@ export function inFamilyOfPeers(gossip: GossipConfig, known: readonly string[]):
  */
 function gossipStartError(cause: GossipError): E2dError {
   const isInUse = cause.code === 'GOSSIP_ADDRESS_IN_USE';
+  const remedy = words`Set ${option('gossip-addr')} to an address and port that e2d can bind.`;
   return new E2dError(`Cannot start gossip: ${cause.message}.`, {
     code: 'E2D_GOSSIP_ADDR',
-    ...(isInUse ? {} : { remedy: 'Set --gossip-addr to an address and port that e2d can bind.' }),
+    ...(isInUse ? {} : { remedy }),
     cause,
   });
 }

@@ -1,6 +1,7 @@
 import { chmod, rm } from 'node:fs/promises';
 import { createServer, type Server, type Socket } from 'node:net';
 import { dirname } from 'node:path';
+import { option, words } from '../../../machines/advice/wording.ts';
 import { explainDiskError } from '../../base/errors/disk-errors.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { isToken, tokenPathOf, writeToken } from './control-token.ts';
@@ -56,7 +57,7 @@ export async function serveControl(
     if (explained instanceof E2dError) throw explained;
     throw new E2dError(`Cannot create the control socket ${socketPath}: ${textOf(cause)}.`, {
       code: 'E2D_CONTROL_SOCKET',
-      remedy: 'Use a shorter --state-dir. Socket paths are limited to about 100 bytes.',
+      remedy: words`Use a shorter ${option('state-dir')}. Socket paths are limited to about 100 bytes.`,
       cause,
     });
   }

@@ -199,7 +199,8 @@ function unknownMembersWait(context: NodeContext): WaitReport {
   const voters = listed ?? identity.requiredSize;
   const present = 1 + returningPeers(context).length;
   const advice = recoveryAdvice(context, present, voters);
-  const areAllUp = present + peersWithoutData(context).length >= voters;
+  const areAllUp =
+    present + peersWithoutData(context).length >= voters && !hasAbsentMember(context);
   return {
     rule: 'S10',
     sentence:
@@ -214,6 +215,13 @@ function unknownMembersWait(context: NodeContext): WaitReport {
         )
       : advice),
   };
+}
+
+/** S2: a spare at another address does not account for a member, whose data may still return. */
+function hasAbsentMember({ data, identity, peers }: NodeContext): boolean {
+  const listed = data.kind === 'readable' ? (data.members ?? []) : [];
+  const present = [identity, ...peers.filter(({ liveness }) => liveness === 'alive')];
+  return listed.some((member) => !present.some(({ peerUrl }) => isListedAt(member, peerUrl)));
 }
 
 /** Names the members that the local data lists, but that gossip has not seen. */

@@ -292,7 +292,7 @@ function learnerWait(snapshot: NodeSnapshot): WaitReport | null {
 function pendingRollbackWait(snapshot: NodeSnapshot): WaitReport | null {
   const { identity } = snapshot.context;
   if (!snapshot.matches({ active: 'running' }) || !isBoundByRollback(identity)) return null;
-  const step = rollbackPlanStep(snapshot.context);
+  const step = rollbackPlanStep(snapshot.context, snapshot.context.settings.platform);
   if (step.kind !== 'wait') return null;
   return {
     rule: 'S4',

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { link, open, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { z } from 'zod';
-import { words } from '../../../../machines/advice/wording.ts';
+import { outsideHelm, words } from '../../../../machines/advice/wording.ts';
 import { isDiskUnwritable } from '../../../base/errors/disk-errors.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import { jsonOrNull } from '../../../base/errors/json-or-null.ts';
@@ -147,8 +147,7 @@ async function readOrNull(path: string): Promise<string | null> {
 function alreadyRunning(stateDir: string, holder: string): E2dError {
   return new E2dError(`The state directory ${stateDir} is in use by another e2d: ${holder}.`, {
     code: 'E2D_ALREADY_RUNNING',
-    remedy:
-      'Stop the other e2d, or give this one its own --state-dir. A node also needs its own --data-dir.',
+    remedy: words`Stop the other e2d${outsideHelm(', or give this one its own --state-dir. A node also needs its own --data-dir')}.`,
   });
 }
 

@@ -1,4 +1,4 @@
-import { option, setOptions } from '../../../../machines/advice/wording.ts';
+import { commandOption, option, setOptions } from '../../../../machines/advice/wording.ts';
 import type { Member } from '../../../../machines/facts.ts';
 import { isSecure } from '../../../../machines/schemes.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
@@ -112,7 +112,7 @@ function unregisteredUserMessage({ name, id }: Member): string {
   const who = name === '' ? id : name;
   return (
     `The e2d of member ${who} has not registered a verified client certificate, so it would be ` +
-    'locked out. Start e2d there, or pass its CN with --e2d-user.'
+    say`locked out. ${{ action: 'start-missing', nodes: 'e2d there' }}, or pass its CN with --e2d-user.`
   );
 }
 
@@ -126,7 +126,7 @@ function noLoginMessage({ name, id }: Member): string {
 function otherUserMessage({ name }: Member, user: string): string {
   return (
     `The e2d of member ${name} logs in as ${JSON.stringify(user)}, so it would be locked out. ` +
-    'Use the same --etcd-user and password on every node, and for this command.'
+    say`Use the same ${commandOption('etcd-user')} and password on every node, and for this command.`
   );
 }
 
@@ -190,7 +190,7 @@ function jsonGatewayMessage(name: string, url: string): string {
   return (
     `Member ${name} serves the JSON gateway at ${url}, and its e2d has not confirmed that the ` +
     "gateway's certificate has no CN. Clients could act as that user. Give it a server " +
-    'certificate from "e2d pki gencerts --grpc-gateway" or turn the gateway off, and restart etcd.'
+    say`certificate ${{ action: 'gateway-certificate' }}.`
   );
 }
 

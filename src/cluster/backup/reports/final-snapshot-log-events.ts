@@ -51,7 +51,8 @@ function finalChangesLogEvent({ event, snapshot }: Step): LogEvent | null {
     // The context may still have an earlier upload.
     const stored: StoredChanges | null = event['output'];
     if (stored === null) return null;
-    const message = `the backup has all writes up to revision ${stored.revision}. Stopping now`;
+    // S35: until this member is compared with the backup, those may be another history's changes.
+    const message = `the backup store has changes up to revision ${stored.revision}. Stopping now`;
     return { level: 'info', news: 'snapshot.last', rule: 'S6', sentence: message };
   }
   const hasFailed = event.type === 'xstate.error.actor.storeLastChanges';

@@ -1,8 +1,9 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { historiesOfLineage } from '../../../../machines/backup/histories.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
+import { rangesOfLineage } from '../../../../src/cli/inspect/backup-ranges.ts';
 import { checkAge } from '../../../../src/cli/snapshot/verify-age.ts';
 import { Compactor } from '../../../../src/cluster/backup/change-log/segments/compactor.ts';
 import {
@@ -15,6 +16,13 @@ import { second } from '../../../support/built-backup.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 import { ForkedBackup, seeker } from '../../../support/forked-backup.ts';
 import { temporaryDirectory } from '../../cluster/backup/formats/samples.ts';
+
+// The snapshots of a `ForkedBackup` have no database, so all keys come from its change log.
+vi.mock('../../../../src/cluster/backup/snapshots/fetch-snapshot.ts');
+vi.mock('../../../../src/adapters/etcd/data-dir/database-keys.ts', async (original) => ({
+  ...(await original<object>()),
+  readKeysAt: async () => new Map(),
+}));
 
 const { signal } = new AbortController();
 const start = { kind: 'revision', revision: 0 } as const;
@@ -33,6 +41,11 @@ async function call({ objects }: ForkedBackup, ...args: readonly string[]) {
   );
   expect(exit, err).toBe(0);
   return out;
+}
+
+async function branchEnds(store: ForkedBackup): Promise<string[]> {
+  const lines = (await call(store, 'log', '--since', '2', '--json')).trim().split('\n');
+  return lines.flatMap((line) => JSON.parse(line).branchEnd ?? []);
 }
 
 async function timelineOf(store: ForkedBackup, { lineage }: SnapshotRecord) {
@@ -71,11 +84,6 @@ describe.each<[string, (store: ForkedBackup, base: SnapshotRecord) => unknown, s
     return { store, base };
   }
 
-  async function branchEnds(store: ForkedBackup): Promise<string[]> {
-    const lines = (await call(store, 'log', '--since', '2', '--json')).trim().split('\n');
-    return lines.flatMap((line) => JSON.parse(line).branchEnd ?? []);
-  }
-
   const statesAt = (store: ForkedBackup, names: readonly string[]) =>
     Promise.all(names.map(async (name) => (await store.restore(name)).state));
 
@@ -86,6 +94,16 @@ describe.each<[string, (store: ForkedBackup, base: SnapshotRecord) => unknown, s
     expect(await statesAt(store, names).catch(String)).toEqual(['abcdefghij', later]);
     expect(await call(store, 'get-key', 'key', '--at', names[1])).toBe('y\n');
     expect(await call(store, 'list', '--ranges')).not.toContain('missing');
+  });
+
+  test('has a range for each branch on the web page', async () => {
+    const { store, base } = await forked();
+    const ranges = await rangesOfLineage(await store.reader(), base.lineage);
+    const ends = ranges.map(
+      ({ snapshotId, toRevision, branch }) =>
+        `${snapshotId}@${toRevision}${branch ? `-${branch}` : ''}`,
+    );
+    expect((await statesAt(store, ends)).sort()).toEqual(['abcdefghij', later]);
   });
 
   test('stops a search that needs one history', async () => {
@@ -133,6 +151,16 @@ describe.each<[string, (store: ForkedBackup, base: SnapshotRecord) => unknown, s
     const segments = store.objects.keys.filter((key) => key.startsWith('e2d.chain'));
     expect(segments.filter((key) => !key.includes(settled.id))).toEqual([]);
   });
+});
+
+test('S35: "snapshot diff" compares two branches at the same revision', async () => {
+  const store = new ForkedBackup();
+  const base = store.snapshotOf('ab');
+  await store.write(base, 'ab|c|de');
+  await store.write(base, 'abc|xy');
+  const [first, last] = await branchEnds(store);
+  expect(await call(store, 'diff', first, last)).toBe('~ key\n');
+  expect(await call(store, 'diff', last, last)).toBe('');
 });
 
 test('S35: a merged object with both branches does not mix them', async () => {

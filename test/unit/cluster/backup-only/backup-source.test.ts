@@ -17,9 +17,10 @@ const external = { clusterId: 'c1', endpoints: ['a', 'b'], sequence: 1 };
 /** Only the endpoint `up` answers. */
 function sourceOf(clusterId: string, up = 'a') {
   const store = new BackupFixture();
-  const outage = { isOn: false, isFull: false };
+  const outage = { isOn: false, isFull: false, delayMs: 0 };
   const open = async () => {
     if (outage.isOn) throw storeError('unreachable', { place: 's3://b', doing: 'list' });
+    if (outage.delayMs > 0) await new Promise((resolve) => setTimeout(resolve, outage.delayMs));
     return store.view;
   };
   const dial = vi.fn(
@@ -82,6 +83,23 @@ test('S1: a failover during an outage of the backup store keeps the lineage', as
   outage.isFull = false;
   expect(await connect()).toBe(lineage);
 });
+
+test.each([
+  [0, false],
+  [3_600_000, true],
+])(
+  'a backup store that answers after %i ms is logged as awaited: %s',
+  async (delayMs, isLogged) => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const { outage, logged, connect } = sourceOf('c1');
+    outage.delayMs = delayMs;
+    const connecting = connect();
+    if (delayMs === 0) await connecting;
+    await vi.advanceTimersByTimeAsync(15_000);
+    expect(logged.join().includes('Waiting for the backup store')).toBe(isLogged);
+  },
+);
 
 test('S22: a new process learns from the backup store which cluster to back up', async () => {
   const { store, connect } = sourceOf('c2');

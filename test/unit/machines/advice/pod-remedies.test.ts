@@ -1,7 +1,12 @@
 import { expect, test } from 'vitest';
+import { identityAtStart } from '../../../../machines/lifecycle/identity-at-start.ts';
 import { describeSplit } from '../../../../machines/lifecycle/split.ts';
 import { renderAdvice } from '../../../../machines/remedy.ts';
+import { withdrawalAdvice } from '../../../../machines/rolling-restart/fallback.ts';
 import { checkCertificate } from '../../../../src/adapters/x509/examine.ts';
+import { platformOf, say } from '../../../../src/base/errors/say.ts';
+import { describeGossipProblem } from '../../../../src/cluster/peers/gossip-advice.ts';
+import { identity } from '../../../support/builders.ts';
 import { CertificateAuthority } from '../../../support/certificates.ts';
 import { enterChartPod } from '../../../support/chart-pod.ts';
 
@@ -34,4 +39,22 @@ test.each([-9, 3, 9])('a pod is not told to renew its read-only files on day %i'
   }).map(({ remedy }) => remedy);
   expect(remedies.join()).toContain('Secret');
   expect(remedies.join()).not.toContain('e2d pki');
+});
+
+test('a pod is not told to set its name, host or etcd version with a flag', () => {
+  const known = identity('a', { memberId: 'ma' });
+  const start = identityAtStart({ ...known, name: 'b', dataDir: '/d' }, known, { kind: 'none' });
+  const upgrade = {
+    settings: { flags: {}, version: '3.5.30' },
+    wantedSettings: { flags: {}, version: '3.6.14' },
+  };
+  const flags = () =>
+    [
+      start.kind === 'refused' ? say`${start.remedy}` : '',
+      describeGossipProblem({ code: 'misaddressedPing', subject: 'a', message: 'a ping' }),
+      withdrawalAdvice(upgrade, platformOf(process.env)),
+    ].flatMap((text) => text.match(/--[\w-]+/g) ?? []);
+  expect(flags()).toEqual(['--name', '--host', '--etcd-version']);
+  enterChartPod();
+  expect(flags()).toEqual([]);
 });

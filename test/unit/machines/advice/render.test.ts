@@ -85,6 +85,13 @@ test('advice for Helm names no machine, systemd tool or flag of the daemon', () 
   expect(optionNames.filter((name) => helmText.includes(`--${name}`))).toEqual([]);
 });
 
+test('advice does not name the options that the chart sets for each pod as values', () => {
+  const naming = readFiles(/^(src|machines)\/.*\.ts$/).filter(({ text }) =>
+    /\b(option|commandOption)\('(name|host|config|data-dir)'\)/.test(text),
+  );
+  expect(naming.map(({ path }) => path)).toEqual([]);
+});
+
 test('advice names only options that exist', () => {
   const named = readFiles(/^(src|machines)\/.*\.ts$/).flatMap(
     ({ text }) => text.match(/(?<=(?<![.\w])(option|commandOption)\(')[^']+/g) ?? [],

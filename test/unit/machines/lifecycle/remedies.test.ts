@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import { decideReset, membershipOf } from '../../../../machines/lifecycle/reset.ts';
+import type { ClusterEvidence } from '../../../../machines/membership/evidence.ts';
+import { refuseChange } from '../../../../machines/membership/refuse-change.ts';
 import type { Remedy } from '../../../../machines/remedy.ts';
 import { refuseRestoreRequest } from '../../../../machines/restore-requests/refuse-request.ts';
 import type { NodeSnapshot } from '../../../../machines/runtime/snapshot.ts';
@@ -7,19 +9,21 @@ import { E2dError } from '../../../../src/base/errors/e2d-error.ts';
 import { peerDataBlocker } from '../../../../src/cluster/recovery/plan-restore.ts';
 import { recoverableLineage, restoreModeOf } from '../../../../src/cluster/recovery/refusals.ts';
 import { statusReport } from '../../../../src/node/reports/status.ts';
-import { waitingFor } from '../../../../src/node/reports/waiting-for.ts';
-import { member } from '../../../support/builders.ts';
+import { isWaitingForQuorum, waitingFor } from '../../../../src/node/reports/waiting-for.ts';
+import { evidence, member, policy, removalOfGone } from '../../../support/builders.ts';
 import { commandProblems } from '../../../support/command-problems.ts';
-import { type Drawn, sampleClusters } from './sampled-clusters.ts';
+import { clustersWithoutQuorum, type Drawn, sampleClusters } from './sampled-clusters.ts';
 
 const clusters = sampleClusters(1_500);
 const remediesOf = (node: NodeSnapshot) => waitingFor(node)?.remedies ?? [];
 const acts = ({ context }: NodeSnapshot) => context.decision?.kind === 'act';
-const waits = clusters.flatMap((cluster) =>
-  cluster.nodes
-    .filter((node) => !acts(node))
-    .map((node) => ({ ...cluster, node, remedies: remediesOf(node) })),
+const waitsBeforeStart = clusters.flatMap((cluster) =>
+  cluster.nodes.filter((node) => !acts(node)).map((node) => ({ ...cluster, node })),
 );
+const waits = [...waitsBeforeStart, ...clustersWithoutQuorum()].map((wait) => ({
+  ...wait,
+  remedies: remediesOf(wait.node),
+}));
 type Wait = (typeof waits)[number];
 
 const nameOf = (remedy: Remedy) =>
@@ -150,6 +154,32 @@ test('S28: a question has a remedy, and so has a cluster in which no node can ac
       : node.context.answer.kind === 'silent' &&
         nodes.every((each) => !acts(each) && remediesOf(each).length === 0);
   expect(counterexamples(isStuck)).toEqual([]);
+});
+
+test('S28: a running node has a remedy if quorum does not return by itself', () => {
+  expect(clustersWithoutQuorum().every(({ node }) => isWaitingForQuorum(node))).toBe(true);
+  const isStuck = ({ node, remedies }: Wait) => isWaitingForQuorum(node) && remedies.length === 0;
+  expect(counterexamples(isStuck)).toEqual([]);
+});
+
+test.each<Partial<ClusterEvidence>>([
+  { pause: { by: 'ann', why: 'moving racks' } },
+  { removedLastHour: ['m1', 'm2', 'm3', 'm4'] },
+  { recentDiskLosses: { memberIds: ['m1', 'm2', 'm3', 'm4'], sinceMs: 0 } },
+])('S28: the remedy of a removal that is refused for %j lets it pass', (facts) => {
+  const { remedies = [] } = refuseChange(removalOfGone, evidence(facts), policy) ?? {};
+  const args =
+    remedies
+      .map((remedy) => (remedy.kind === 'command' ? remedy.args : ['run', ...(remedy.flags ?? [])]))
+      .at(-1) ?? [];
+  expect(commandProblems(args)).toEqual([]);
+  const [, cap = policy.maxRemovalsPerHour] =
+    /--max-removals-per-hour.(\d+)/.exec(args.join(' ')) ?? [];
+  const after = evidence(args.join(' ') === 'cluster resume' ? {} : facts);
+  expect(remedies).not.toEqual([]);
+  expect(
+    refuseChange(removalOfGone, after, { ...policy, maxRemovalsPerHour: Number(cap) }),
+  ).toBeNull();
 });
 
 test('S28: the parser accepts the command or the flags of each remedy', () => {

@@ -6,8 +6,8 @@ import { announcementOf } from '../../../../machines/node/announcement.ts';
 import { makeDecision } from '../../../../machines/node/current-decision.ts';
 import { recordPeers } from '../../../../machines/node/peers.ts';
 import type { NodeSnapshot } from '../../../../machines/runtime/snapshot.ts';
-import { identity, member, peerUrlOf, settings } from '../../../support/builders.ts';
-import { ChartRun, prepared } from '../../../support/chart-run.ts';
+import { identity, member, peer, peerUrlOf, settings, status } from '../../../support/builders.ts';
+import { ChartRun, observed, prepared, probed } from '../../../support/chart-run.ts';
 
 type Facts = Partial<NodeContext>;
 
@@ -133,4 +133,48 @@ function liveNodesOf({ disks, third, store, around, restorePolicy }: Drawn): Nod
     const context = { ...alone, ...recordPeers(alone, { ...alone, peers }) };
     return { ...deciding, context: { ...context, ...makeDecision(context) } };
   });
+}
+
+/** Node `a` runs etcd without quorum, either since its start or after it has served. */
+function withoutQuorum(hasServed: boolean): NodeSnapshot {
+  const members = ['a', 'b', 'c'].map((name) => member(name));
+  const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
+  const data = { kind: 'readable', member: null, members, logEnd: end } as const;
+  const timeout = { code: 'deadline', message: 'no answer' } as const;
+  const leaderless = status('a', { leaderId: null });
+  const run = new ChartRun()
+    .done('prepare', prepared({ identity: known, data }))
+    .done('launchEtcd', { pid: 7 });
+  if (hasServed) run.send(probed()).send(observed(0, { members, statuses: { ma: leaderless } }));
+  return run.send(probed({ status: hasServed ? leaderless : timeout, linearizable: timeout }))
+    .snapshot;
+}
+
+/** Enumerates clusters whose first node runs without quorum, while no other has intact data. */
+export function clustersWithoutQuorum() {
+  const disks = ['new', 'lost', 'brokenWal', 'brokenDatabase', 'rejected', 'unchecked'] as const;
+  const common = { store: 'own', around: 'quiet', restorePolicy: 'auto' } as const;
+  const all = disks.flatMap((second): Drawn[] => [
+    ...disks.map((last): Drawn => ({ ...common, disks: ['intact', second, last], third: 'alive' })),
+    { ...common, disks: ['intact', second, 'intact'], third: 'failed' },
+    { ...common, disks: ['intact', second, 'intact'], third: 'unseen' },
+  ]);
+  return [true, false].map(withoutQuorum).flatMap((running) =>
+    all.flatMap((drawn) => {
+      const [first, ...others] = liveNodesOf(drawn);
+      const { peers = [] } = first?.context ?? {};
+      const seeing = (seen: readonly Peer[]): NodeSnapshot => ({
+        ...running,
+        context: { ...running.context, peers: seen },
+      });
+      const node = seeing(peers);
+      const alone = seeing(peers.map((other) => ({ ...other, liveness: 'failed' })));
+      const withSpare = seeing([...peers, peer('x')]);
+      return [
+        { drawn, node, nodes: [node, ...others] },
+        { drawn, node: withSpare, nodes: [withSpare, ...others] },
+        ...(drawn.third === 'alive' ? [] : [{ drawn, node: alone, nodes: [alone] }]),
+      ];
+    }),
+  );
 }

@@ -138,7 +138,7 @@ test('the log names the revision of the last upload, never that of an earlier on
       event: { type: 'xstate.done.actor.storeLastChanges', output },
     });
   expect(logged({ ...earlier, revision: 1300 })).toMatchObject([
-    { sentence: expect.stringContaining('up to revision 1300') },
+    { sentence: expect.stringContaining('has changes up to revision 1300') },
   ]);
   expect(logged(null)).toEqual([]);
 });
