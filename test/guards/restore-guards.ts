@@ -576,4 +576,17 @@ export const restoreGuards: readonly Guard[] = [
     without: '',
     caughtBy: inBackup('a member is removed when the snapshot takes too long'),
   },
+  {
+    id: 'S2-spare-is-no-member',
+    rule: 'S2',
+    guard: 'without quorum, the first advice is to start absent members, even if spares are up',
+    prevents: 'An operator recovers from older data while a member with later writes can return.',
+    file: 'src/node/reports/lost-quorum.ts',
+    find: ' && !hasAbsentMember(context)',
+    without: '',
+    caughtBy: {
+      file: 'test/unit/machines/lifecycle/remedies.test.ts',
+      test: 'S2: while data may still return, the first remedy discards nothing',
+    },
+  },
 ];
