@@ -77,8 +77,12 @@ function verdictOf(report: UsageReport): string[] {
       ? 'No revision is known to be backed up. To compact, run this command again once one is.'
       : `The backup has reached revision ${backedUpRevision} of ${revision}. ` +
         'To compact the later revisions, run this command again once it has them.';
+  const allClear =
+    report.quotaBytes === null
+      ? 'If that is right, nothing needs to be done.'
+      : 'Nothing needs to be done.';
   const sentences: (readonly [applies: boolean, text: string])[] = [
-    [advice.length === 0 && !source.isRebuilt && !awaitsBackup, 'Nothing needs to be done.'],
+    [advice.length === 0 && !source.isRebuilt && !awaitsBackup, allClear],
     [isFull && isLive, 'etcd rejects writes.'],
     [isFull && source.isLocalNode === true, 'e2d also tries to free space automatically.'],
     [advice.length > 0 && !isLive, 'The cluster may have changed since.'],
@@ -100,6 +104,7 @@ function describeStep(step: Step, advice: Advice, report: UsageReport, reach: Re
       return `Compact to revision ${step.revision}. Slow watchers must list again. ${backup}`;
     }
     case 'defragment':
+      if (hasOneVoter(report)) return `Defragment, which ${frees}. All clients wait meanwhile.`;
       return (
         `Defragment one member at a time, which ${frees}. ` +
         'That member is blocked meanwhile, so all others must be healthy.'
@@ -111,18 +116,28 @@ function describeStep(step: Step, advice: Advice, report: UsageReport, reach: Re
   }
 }
 
+/** A single null stands for members that could not be listed. */
+function hasOneVoter({ source: { memberUrls } }: UsageReport): boolean {
+  return memberUrls?.length === 1 && memberUrls[0] !== null;
+}
+
 function describeQuota(bytes: number, report: UsageReport, { onNode }: Reach): string {
   const flag = { name: 'quota-backend-bytes', value: bytes };
   // A full database also rejects the write of a cluster-wide setting.
   const withE2d = report.isFull
     ? say`${{ action: 'add-etcd-flag', ...flag }}`
     : say`run "${{ action: 'etcd-flag-command', ...flag }}"`;
-  const how = onNode === null ? `restart etcd with --${flag.name}=${bytes}` : onNode(withE2d);
+  const byHand =
+    `restart etcd with --${flag.name}=${bytes} ` +
+    '(if e2d runs this etcd, see docs/runbooks/the-database-is-full.md)';
+  const how = onNode === null ? byHand : onNode(withE2d);
   const size = formatSize(bytes);
   return [
     `Raise the quota to ${size}${report.quotaBytes === null ? ', if it is lower' : ''}: ${how}.`,
-    'Only one member may restart at a time.',
-    `Each then needs up to ${size} of memory for the database,`,
+    hasOneVoter(report)
+      ? 'All clients wait while etcd restarts.'
+      : 'Only one member may restart at a time.',
+    `Each member then needs up to ${size} of memory for the database,`,
     `and ${formatSize(2 * bytes)} of disk space to defragment it.`,
     ...(bytes > maxSuggestedQuotaBytes ? ['etcd suggests at most 8 GiB.'] : []),
   ].join(' ');

@@ -1,8 +1,9 @@
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { deadline } from '../../base/clock/deadline.ts';
+import { deadline, hasExpired } from '../../base/clock/deadline.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
 import { BackupReader } from '../../cluster/backup/listing/backup-reader.ts';
 import { restoreTargetFor } from '../../cluster/backup/listing/restorable-points.ts';
+import { namesExternalEtcd } from '../own-flags.ts';
 import { chosenLineage } from '../snapshot/backup-history.ts';
 import { namedBackup } from '../snapshot/choose-store.ts';
 import { printWarnings, withStore } from '../snapshot/session.ts';
@@ -24,16 +25,28 @@ export async function backedUpRevisionOf(
   const health = report?.cluster.id === clusterId ? report.snapshots?.health : undefined;
   const reported = health?.restorableRevision ?? null;
   if (reported !== null) return reported;
-  if (session.values['snapshot-backup-url'] === undefined) return health ? 0 : null;
-  return readFromStore(clusterId, context).catch((error: unknown) => {
-    session.signal.throwIfAborted();
-    printWarnings([`Cannot tell how far the cluster is backed up: ${textOf(error)}`], invocation);
+  const unreadable = (why: string) => {
+    printWarnings([`Cannot tell how far the cluster is backed up: ${why}`], invocation);
     return 0;
+  };
+  if (session.values['snapshot-backup-url'] === undefined) {
+    const namesStateDir = invocation.flags.given.some(({ option }) => option === 'state-dir');
+    if (health || !namesStateDir || !namesExternalEtcd(invocation)) return health ? 0 : null;
+    return unreadable('no backup of it runs in --state-dir. Pass --snapshot-backup-url instead.');
+  }
+  const signal = deadline(storeTimeoutMs, session.signal);
+  return readFromStore(clusterId, context, signal).catch((error: unknown) => {
+    session.signal.throwIfAborted();
+    const tooSlow = `the backup store could not be read within ${storeTimeoutMs / 1000}s.`;
+    return unreadable(hasExpired(signal) ? tooSlow : textOf(error));
   });
 }
 
-function readFromStore(clusterId: string, { session, invocation }: SourceContext) {
-  const signal = deadline(storeTimeoutMs, session.signal);
+function readFromStore(
+  clusterId: string,
+  { session, invocation }: SourceContext,
+  signal: AbortSignal,
+) {
   return withStore({ ...session, signal }, invocation, async ({ snapshots }) => {
     const backup = await BackupReader.open(snapshots, { signal });
     const requester = restoreTargetFor(await chosenLineage(invocation, session, backup), backup);

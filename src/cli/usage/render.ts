@@ -36,11 +36,11 @@ export function renderUsage(report: UsageReport, reach: Reach): string {
   return `${texts.map((lines) => lines.map(sanitize).join('\n')).join('\n\n')}\n`;
 }
 
-/** A quoted command stays on one line, so that it can be copied. */
+/** A quoted command stays on one line, so that it can be copied. So does a size. */
 function wrapSentences(text: string): string[] {
   const columns = Math.min(maxColumns, process.stdout.columns || maxColumns);
   const lines: string[] = [];
-  for (const word of text.match(/ *(?:"[^"]*"|[^ ])+/g) ?? []) {
+  for (const word of text.match(/ *(?:"[^"]*"|\d (?:[KMGT]i)?B\b|[^ ])+/g) ?? []) {
     const last = lines.at(-1);
     if (last === undefined || last.length + word.length > columns) lines.push(word.trimStart());
     else lines[lines.length - 1] = last + word;

@@ -71,6 +71,8 @@ test.each(incidents)('S37: advice for $cause.kind ($fix) loses no key', async (i
   const text = await etcd.followAdvice();
   expect(text).not.toMatch(controlCharacter);
   expect(text.replaceAll('\n', ' ')).toContain(incident.fix);
+  expect(text).toMatch(/All\sclients\swait/);
+  expect(text).not.toMatch(/\d\n[KM]iB/);
   if (incident.action === cleanUp) expectFreed(full.advice[0], full, await usageOf(...etcd.source));
   expect(await etcd.followAdvice()).toContain('Nothing needs to be done.');
   expect(await etcd.keys()).toEqual(keys);
@@ -83,6 +85,7 @@ test('S37: a compaction stops at the backup, which gives the same diagnosis', as
   const rewrite = () => etcd.put(routes, 'x'.repeat(3_000));
   await rewrite();
   expect(await etcd.followAdvice()).toContain('Nothing needs to be done.');
+  expect((await callE2d('usage', await etcd.save())).out).toMatch(/If\sthat\sis\sright/);
   for (let round = 0; round < 5; round += 1) await rewrite();
   const revision = await rewrite();
   const { shelf, remove } = fileTestStore();
@@ -100,9 +103,11 @@ test('S37: a compaction stops at the backup, which gives the same diagnosis', as
 
   await rewrite();
   const unreadable = ['--snapshot-backup-url', `file://${await etcd.save()}/store`];
-  const { out } = await callE2d('usage', '--json', ...etcd.source, ...unreadable);
-  expect(JSON.parse(out)).toMatchObject({ backedUpRevision: 0 });
-  expect(out).not.toContain('compact --physical');
+  for (const backupFlags of [unreadable, ['--state-dir', backup.stateDir]]) {
+    const { out } = await callE2d('usage', '--json', ...etcd.source, ...backupFlags);
+    expect(JSON.parse(out)).toMatchObject({ backedUpRevision: 0 });
+    expect(out).not.toContain('compact --physical');
+  }
   const before = await usageOf(...flags);
   await paste(before.advice[0]?.commands ?? []);
   const after = await usageOf(...flags);
