@@ -36,7 +36,7 @@ const problems: Readonly<Record<StoreProblem, ProblemDescription>> = {
   unreachable: {
     code: 'E2D_STORE_UNREACHABLE',
     is: 'no response',
-    remedy: 'Check the address and the network. e2d keeps trying.',
+    remedy: 'Check the address and the network. A running node keeps trying.',
   },
   denied: {
     code: 'E2D_STORE_DENIED',
@@ -73,7 +73,7 @@ const problems: Readonly<Record<StoreProblem, ProblemDescription>> = {
   failed: {
     code: 'E2D_STORE_FAILED',
     is: 'the operation failed',
-    remedy: "Check the backup store's service or disk. e2d keeps trying.",
+    remedy: "Check the backup store's service or disk. A running node keeps trying.",
   },
 };
 

@@ -16,12 +16,19 @@ import type { Session } from '../session.ts';
 import { namedBackup } from './choose-store.ts';
 import { inStore, printWarnings, type StoreSession } from './session.ts';
 
+/** A store that never answers takes minutes to fail. */
+const slowListingMs = 20_000;
+
 /** Lists the backup store for the planner, and warns about anything that the listing skipped. */
 export async function readBackup(
   { snapshots, signal }: Pick<StoreSession, 'snapshots' | 'signal'>,
   invocation: Pick<Invocation, 'terminal'>,
 ): Promise<BackupReader> {
-  const backup = await BackupReader.open(snapshots, { signal });
+  const notice = setTimeout(
+    () => invocation.terminal.err('Still waiting for the backup store.\n'),
+    slowListingMs,
+  );
+  const backup = await BackupReader.open(snapshots, { signal }).finally(() => clearTimeout(notice));
   printWarnings(backup.listing.problems, invocation);
   return backup;
 }
