@@ -85,7 +85,7 @@ function memberSteps({ pod }: HelmRelease) {
     'check-discovery': () => "check the cluster's DNS and that no NetworkPolicy blocks port 7980",
     'bypass-discovery': () => "check the cluster's DNS, the headless Service and clusterDomain",
     'match-gossip-keys': () => 'check that all pods started with the same gossip.existingSecret',
-    'forget-address': () => 'stop it',
+    'forget-address': () => 'stop the pod or process that has its address',
     'rename-node': () =>
       'stop the other member with this name, or install under another release name',
   } satisfies Partial<Table>;

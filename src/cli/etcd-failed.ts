@@ -57,7 +57,7 @@ export function etcdFailedError(error: EtcdError): E2dError {
       cause: error,
     });
   }
-  return new E2dError(`The etcd request failed (${error.code}): ${why}.`, {
+  return new E2dError(`The etcd request failed: ${why}.`, {
     code: 'E2D_ETCD_FAILED',
     remedy:
       'Check that etcd is running, and that --client-addr, --host, -n and the TLS files match ' +

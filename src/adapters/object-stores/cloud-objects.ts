@@ -15,6 +15,7 @@ import { untilAborted, withRetries } from './retry.ts';
 import { TrackedBody } from './source.ts';
 import {
   isAlreadyExistsError,
+  listAction,
   refuseReplacing,
   type StoreProblem,
   storeError,
@@ -97,7 +98,7 @@ export class CloudObjects implements ObjectStore {
 
   list(prefix: string, bounds: ListBounds): Promise<readonly StoredObject[]> {
     const { place } = this;
-    const doing = `list "${prefix}"`;
+    const doing = listAction(prefix);
     const page = async (request: PageRequest) => {
       const fetchPage = (attempt: Bounds) => this.#service.page({ ...request, ...attempt });
       const found = await this.#call(doing, fetchPage, request.signal);

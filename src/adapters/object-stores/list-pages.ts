@@ -1,5 +1,5 @@
 import type { ListBounds, StoredObject } from './object-store.ts';
-import { storeError } from './store-error.ts';
+import { listAction, storeError } from './store-error.ts';
 
 /** Guards against a service that returns pages forever. */
 const maxPages = 1_000;
@@ -83,7 +83,7 @@ class Listing {
 
   constructor(service: PagedService, prefix: string, bounds: ListBounds) {
     this.#service = service;
-    this.#action = `list "${prefix}"`;
+    this.#action = listAction(prefix);
     this.#bounds = bounds;
   }
 

@@ -125,3 +125,7 @@ export function isStoreOutage(error: unknown): boolean {
 
 /** The backup store cannot be opened, because its account setting is missing or invalid. */
 export class StoreAccountError extends E2dError {}
+
+export function listAction(prefix: string): string {
+  return prefix === '' ? 'list its contents' : `list ${JSON.stringify(prefix)}`;
+}

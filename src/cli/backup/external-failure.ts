@@ -14,7 +14,7 @@ export function externalEtcdFailedError(error: EtcdError): E2dError {
   }
   const check = 'Check that etcd runs with quorum, and check --etcd-endpoints and the credentials.';
   const hasAlarm = error.code === 'no-space' || error.code === 'corrupt';
-  return new E2dError(`The etcd request failed (${error.code}): ${why}.`, {
+  return new E2dError(`The etcd request failed: ${why}.`, {
     code: 'E2D_ETCD_FAILED',
     remedy: hasAlarm ? 'Run "etcdctl alarm list".' : connectionHints([error]).join(' ') || check,
     cause: error,

@@ -103,7 +103,7 @@ describe('e2d snapshot save', () => {
     const flags = ['--host', '127.0.0.1', '--client-addr', '127.0.0.1:1'];
     const { exit, err } = await callE2d('snapshot', 'save', ...flags, ...storeFlags);
     expect(exit).toBe(1);
-    expect(err).toMatch(/^e2d: The etcd request failed \(unavailable\)/);
+    expect(err).toMatch(/^e2d: The etcd request failed: .*(refused|REFUSED)/);
   });
 
   test('writes plain and compressed files that standard tools can read', async () => {

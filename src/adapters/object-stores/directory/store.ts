@@ -18,7 +18,7 @@ import type {
   StoredObject,
 } from '../object-store.ts';
 import { untilAborted, withRetries } from '../retry.ts';
-import { refuseReplacing, storeError } from '../store-error.ts';
+import { listAction, refuseReplacing, storeError } from '../store-error.ts';
 import { fileStoreError, mayPass, syncDirectory } from './errors.ts';
 import { type FileRoot, fileUrlOf, findFileRoot, isKeyPart, keyParts } from './paths.ts';
 import {
@@ -80,7 +80,7 @@ class FileStore implements ObjectStore {
     prefix: string,
     { signal, except, after = '' }: ListBounds,
   ): Promise<readonly StoredObject[]> {
-    const listing = this.#withRetries(`list ${JSON.stringify(prefix)}`, signal, async () => {
+    const listing = this.#withRetries(listAction(prefix), signal, async () => {
       const root = await findFileRoot(this.#path);
       this.#listedIdentity = root.identity;
       if (root.identity === null) return [];

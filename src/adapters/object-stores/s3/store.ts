@@ -15,7 +15,7 @@ import type {
   StoredObject,
 } from '../object-store.ts';
 import { TrackedBody } from '../source.ts';
-import { refuseReplacing } from '../store-error.ts';
+import { listAction, refuseReplacing } from '../store-error.ts';
 import { type CallOptions, openBucket, type S3Bucket } from './client.ts';
 import { failureOf, isConditionUnsupported, s3Error } from './errors.ts';
 import { download, listS3Page } from './read.ts';
@@ -63,7 +63,7 @@ class S3Objects implements ObjectStore {
   }
 
   list(prefix: string, bounds: ListBounds): Promise<readonly StoredObject[]> {
-    const page = (request: PageRequest) => listS3Page(this.#bucket, request, `list "${prefix}"`);
+    const page = (request: PageRequest) => listS3Page(this.#bucket, request, listAction(prefix));
     return listPages({ place: this.place, root: this.#root, page }, prefix, bounds);
   }
 
