@@ -71,7 +71,8 @@ const actions: ActionTable = {
     words`${verb} ${nodes} ${without ? 'without' : 'with'} ${options}${oneAtATime ? ', one at a time' : ''}`,
   'apply-options': () => 'restart e2d',
   'add-etcd-flag': ({ name, value }) =>
-    `add ${shellQuote(`--${name}=${value}`)} to --etcd-extra-args, and restart every e2d`,
+    `add ${shellQuote(`--${name}=${value}`)} to --etcd-extra-args on every node, ` +
+    'and restart e2d on one at a time',
 
   'start-missing': ({ nodes }) => `start ${nodes}`,
   'revive-member': ({ name }) => `start ${name} again, or start e2d on a new machine`,

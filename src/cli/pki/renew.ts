@@ -22,6 +22,7 @@ import {
   gatewayClientName,
   loadCa,
   pairIn,
+  readCaKey,
   readPemFile,
   reportWrittenCertificates,
 } from './session.ts';
@@ -72,7 +73,7 @@ async function renewCaFile(
   if (invocation.args.length > 0) {
     throw usageError('--ca takes no FILE. Name the CA with --ca-cert and --ca-key.', invocation);
   }
-  const pair = { certificate: await readPemFile(certFile), key: await readPemFile(keyFile) };
+  const pair = { certificate: await readPemFile(certFile), key: await readCaKey(keyFile) };
   const { certificate: content, ...renewed } = renewCa(pair, options);
   await writeFiles([{ path: certFile, content, kind: 'certificate' }]);
   if (isOn('json', invocation)) {

@@ -9,7 +9,7 @@ import { pkiError } from '../../adapters/x509/failure.ts';
 import { keyAlgorithms } from '../../adapters/x509/keys.ts';
 import { type KeptFile, replaceKeepingKeys } from '../../adapters/x509/replaced-keys.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
-import { isFile } from '../../base/files/exists.ts';
+import { exists, isFile } from '../../base/files/exists.ts';
 import { binaryFormatOf, readPem } from '../../base/files/pem-file.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
@@ -36,8 +36,20 @@ export function caFiles(invocation: Invocation): CaFiles {
 
 /** Rejects with `E2D_PKI_FILE` or `E2D_PKI_AUTHORITY`. */
 export async function loadCa({ caCertFile, caKeyFile }: CaFiles): Promise<Authority> {
-  const [certificate, key] = [await readPemFile(caCertFile), await readPemFile(caKeyFile)];
+  const [certificate, key] = [await readPemFile(caCertFile), await readCaKey(caKeyFile)];
   return openCa({ certificate, key });
+}
+
+/** Nodes usually lack the CA key on purpose. Rejects with `E2D_PKI_FILE`. */
+export async function readCaKey(path: string): Promise<string> {
+  // If the path cannot be examined, reading it reports why.
+  if (await exists(path).catch(() => true)) return readPemFile(path);
+  throw new E2dError(`The CA key ${path} does not exist.`, {
+    code: 'E2D_PKI_FILE',
+    remedy:
+      'Pass its path with --ca-key. If it is on another machine, issue or renew the certificates ' +
+      'on that one, and copy them here. See docs/security/certificates.md.',
+  });
 }
 
 /** Rejects with `E2D_PKI_FILE`. */

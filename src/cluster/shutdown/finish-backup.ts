@@ -200,6 +200,10 @@ async function completeHistory(before: BackupEnd, finishing: Finishing): Promise
   return needsSnapshot ? { snapshotBase: end.newest } : { problem: null };
 }
 
+const differsWithoutQuorum =
+  'Its data differs from the backup, and e2d has not seen quorum since it started (S35). Before ' +
+  'you discard the disks, start the members again, and wait for a verified backup.';
+
 /** S35: asks for a snapshot, unless that could displace newer writes of the other members. */
 async function settleDoubt(compared: Compared, finishing: Finishing): Promise<Outcome> {
   const { end, verdict, failure } = compared;
@@ -208,8 +212,7 @@ async function settleDoubt(compared: Compared, finishing: Finishing): Promise<Ou
   const isBehind = data.revision < end.revision;
   // Without quorum, this member may be the only one that still has an undone history.
   const hadQuorum = data.memberIds.length === 1 || resources.host.runs?.hadQuorum === true;
-  if (differs && !hadQuorum)
-    return { problem: 'Its data differs from the backup, and it has not had quorum (S35).' };
+  if (differs && !hadQuorum) return { problem: differsWithoutQuorum };
   if (await clusterServes(finishing)) return { problem: othersServe };
   const position = isBehind && hadQuorum ? await whyBehind(compared, finishing) : null;
   const isUndone = position === 'reverted' || (differs && position !== 'lagging');

@@ -217,6 +217,17 @@ describe('e2d pki renew', () => {
     expect(await runOk('status', '--dir', dir)).not.toContain('PROBLEM');
   });
 
+  test('asks for the CA key on a node that does not have it', async () => {
+    await init();
+    await gencerts();
+    await rename(at('ca.key'), at('elsewhere.key'));
+    for (const flags of [[], ['--ca']]) {
+      const refused = await pki('renew', '--dir', dir, ...flags);
+      expect(refused).toMatchObject({ exit: 1, err: expect.stringContaining('--ca-key') });
+      await runOk('renew', '--dir', dir, ...flags, '--ca-key', at('elsewhere.key'));
+    }
+  });
+
   test('renews nothing if one certificate is from another CA', async () => {
     await init();
     await gencerts();
