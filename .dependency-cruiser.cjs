@@ -108,7 +108,12 @@ const otherRules = [
   },
   {
     name: 'these-know-no-charts',
-    from: { path: '^src/(adapters/gossip|base/(clock|errors|files|terminal))/' },
+    from: { path: '^src/(adapters/gossip|base/(clock|files|terminal))/' },
+    to: { path: '^machines/' },
+  },
+  {
+    name: 'errors-know-only-the-words-of-advice',
+    from: { path: '^src/base/errors/' },
     to: { path: '^machines/(?!advice/)' },
   },
   {

@@ -1,5 +1,3 @@
-import { option } from '../../../machines/advice/wording.ts';
-import { say } from '../../base/errors/say.ts';
 import { bytesToIp, formatAddress, type SocketAddress } from './address.ts';
 import type { PacketSpace } from './broadcast-queue.ts';
 import type { FloodGuard } from './flood-guard.ts';
@@ -145,7 +143,7 @@ export function reportWireProblem(
       problems.report(
         'otherPool',
         from.addr,
-        say`${where} has a different ${option('gossip-label')}, or none, and is treated as part of another ` +
+        `${where} has a different gossip label, or none, and is treated as part of another ` +
           'cluster',
       );
       break;

@@ -1,7 +1,5 @@
 import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { connect, createServer, isIPv6, type Server, type Socket as TcpSocket } from 'node:net';
-import { machine } from '../../../machines/advice/wording.ts';
-import { say } from '../../base/errors/say.ts';
 import { canonicalIp, formatAddress, isUnspecified, type SocketAddress } from './address.ts';
 import { GossipError } from './gossip-error.ts';
 import type { ByteStream, StreamHandlers, Transport, TransportHandlers } from './transport.ts';
@@ -204,7 +202,7 @@ function listenError(bind: SocketAddress, cause: unknown): GossipError {
   const reason = cause instanceof Error ? cause.message : String(cause);
   return new GossipError(`cannot listen for gossip on ${where}: ${reason}`, {
     code: 'GOSSIP_CANNOT_LISTEN',
-    remedy: say`use an address of this ${machine} and a port that this user is allowed to bind`,
+    remedy: 'use a local address and a port that this user is allowed to bind',
     cause,
   });
 }
