@@ -122,7 +122,8 @@ function newImage({ version }: { readonly version?: string }): string {
 
 const versionSteps = {
   'use-etcd': newImage,
-  'change-etcd': newImage,
+  'change-etcd': ({ version, flag }) =>
+    newImage({ version }) + (flag === undefined ? '' : ` and with etcdFlags.${flag}`),
   'install-etcd': newImage,
   'version-request': ({ version }) => `an image that has etcd ${version} (image.tag)`,
   'version-option': () => 'image.tag',

@@ -117,7 +117,10 @@ const actions: ActionTable = {
     version === undefined
       ? 'pass another version with --etcd-version'
       : `${verb} e2d with --etcd-version ${version}`,
-  'change-etcd': ({ version }) => `run ${e2d(['cluster', 'set', '--etcd-version', version])}`,
+  'change-etcd': ({ version, flag }) => {
+    const rest = flag === undefined ? [] : ['--etcd', flag, '--wait'];
+    return `run ${e2d(['cluster', 'set', '--etcd-version', version, ...rest])}`;
+  },
   'install-etcd': ({ version, restart }) =>
     words`run ${e2d(['etcd', 'install', '--version', version])} here${restart ? [', and ', { action: 'restart' }] : ''}`,
   'reinstall-etcd': ({ version }) => `install etcd ${version} again, or complete the upgrade`,

@@ -112,7 +112,8 @@ interface Actions {
   /** Start a node with this version of etcd. */
   'use-etcd': { readonly version?: string; readonly verb?: 'start' | 'restart' };
   /** Move a running cluster to this version. */
-  'change-etcd': { readonly version: string };
+  /** `flag` is an etcd flag, as `name=value`, to set in the same change. */
+  'change-etcd': { readonly version: string; readonly flag?: string };
   'install-etcd': { readonly version: string; readonly restart?: boolean };
   'reinstall-etcd': { readonly version: string };
   'repair-etcd-cache': object;

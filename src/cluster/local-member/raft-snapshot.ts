@@ -1,4 +1,3 @@
-import { quotedCommand } from '../../../machines/suggested-command.ts';
 import {
   entriesBeforeJoin,
   maxEntriesAfterV2,
@@ -11,6 +10,7 @@ import { EtcdError } from '../../adapters/etcd/client/etcd-error.ts';
 import type { Clock } from '../../base/clock/clock.ts';
 import { pause } from '../../base/clock/pause.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import type { RaftLogReader } from './host.ts';
 
 type Member = Pick<EtcdEndpoint, 'status' | 'usersMark'>;
@@ -76,19 +76,11 @@ async function addEmptyEntries(member: Member, count: number, bounds: CallOption
 }
 
 function snapshotCountTooHigh(version: string, running: string): E2dError {
+  const step = { action: 'change-etcd', version: running, flag: 'snapshot-count=10000' } as const;
   return new E2dError(
     `etcd ${version} needs a new Raft snapshot, but etcd ${running} took none in ` +
-      `${maxEntriesAfterV2} entries, because its --snapshot-count is higher. Run ` +
-      quotedCommand(
-        'cluster',
-        'set',
-        '--etcd-version',
-        running,
-        '--etcd',
-        'snapshot-count=10000',
-        '--wait',
-      ) +
-      ', and upgrade again.',
+      `${maxEntriesAfterV2} entries, because its --snapshot-count is higher. ` +
+      say`To fix this, ${step}, and upgrade again.`,
     { code: 'E2D_ETCD_VERSION' },
   );
 }

@@ -74,7 +74,7 @@ function tooSlowError(place: string, why: string): E2dError {
     `The snapshot was cancelled because writing to ${place} is too slow: ${why}.`,
     {
       code: 'E2D_STORE_FAILED',
-      remedy: 'Check the connection to the backup store. e2d keeps trying.',
+      remedy: 'Check the connection to the backup store. A running node keeps trying.',
     },
   );
 }
