@@ -16,10 +16,16 @@ import { commandFlag, helpOf, usageError } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { endpointList } from './endpoints-flag.ts';
 
+/** The paths of the PEM files with which a command reaches etcd. */
+export type ClientFiles = {
+  readonly [Name in 'caCertFile' | 'certFile' | 'keyFile']?: string | undefined;
+};
+
 /** How to reach a cluster that e2d does not manage. */
 export interface ExternalEtcd {
   readonly urls: readonly string[];
   readonly clientCertFile: string | null;
+  readonly files: ClientFiles;
   /** Reads the certificate files again. Throws `E2D_TLS_FILE`. */
   readonly credentials: () => Promise<ConnectionOptions & { readonly tls: EndpointTls }>;
 }
@@ -56,7 +62,8 @@ export function externalEtcdOf(invocation: Invocation, settings: Settings): Exte
     if (certificate && key) checkKeyPair(tls, { certificate, key });
     return { tls, login, timeoutMs: callTimeoutMs };
   };
-  return { urls, clientCertFile: certificate || null, credentials };
+  const files = { caCertFile: ca, certFile: certificate, keyFile: key };
+  return { urls, files, clientCertFile: certificate || null, credentials };
 }
 
 const callTimeoutMs = 5_000;

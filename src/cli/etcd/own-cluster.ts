@@ -26,7 +26,7 @@ import { isTaken } from '../../base/files/exists.ts';
 import { checkClientTls } from '../../cluster/certificates/check-tls.ts';
 import { type EtcdCredentials, etcdCredentials } from '../../cluster/certificates/tls.ts';
 import type { EtcdCluster } from '../../cluster/membership/transfer-leadership.ts';
-import { externalEtcdOf } from '../backup/external-etcd.ts';
+import { type ClientFiles, externalEtcdOf } from '../backup/external-etcd.ts';
 import { askLocalStatus, askStatus } from '../client/ask-reports.ts';
 import { type NodeAddress, nodeAddressOf } from '../client/remote-node.ts';
 import type { Command, Invocation } from '../command.ts';
@@ -142,10 +142,10 @@ const callTimeoutMs = 5_000;
 export async function withOwnCluster<T>(
   invocation: Invocation,
   session: Session,
-  work: (cluster: EtcdCluster, node: () => Promise<ReachedNode>) => Promise<T>,
+  work: (cluster: EtcdCluster, node: EtcdAccess['node'], access: EtcdAccess) => Promise<T>,
 ): Promise<T> {
   const access = await resolveEtcdAccess(invocation, session);
-  return withEndpoints(access, session, (cluster) => work(cluster, access.node));
+  return withEndpoints(access, session, (cluster) => work(cluster, access.node, access));
 }
 
 async function withEndpoints<T>(
@@ -185,6 +185,7 @@ async function refuseWrongPassword(etcd: EtcdEndpoint, signal: AbortSignal): Pro
 export interface EtcdAccess {
   readonly url: string;
   readonly tls: EndpointTls | undefined;
+  readonly files?: ClientFiles;
   readonly options: ConnectionOptions;
   readonly node: () => Promise<ReachedNode>;
 }
@@ -237,12 +238,13 @@ async function localEtcdAccess(
     const current = await askLocalStatus(stateDir).catch(() => null);
     return { report: current, address: stateDir, clusterId };
   };
-  return { url, tls: credentials.tls, options: optionsOf(credentials, clusterId), node };
+  const files = { caCertFile: config.tls?.caCertFile, ...config.tls?.client };
+  return { url, files, tls: credentials.tls, options: optionsOf(credentials, clusterId), node };
 }
 
 /** Uses the first of `--etcd-endpoints` with quorum, and from then on only its cluster (S22). */
 async function externalEtcdAccess(invocation: Invocation, session: Session): Promise<EtcdAccess> {
-  const { urls, credentials } = externalEtcdOf(invocation, session);
+  const { urls, files, credentials } = externalEtcdOf(invocation, session);
   const options = await credentials();
   const pool = createEndpointPool(options);
   try {
@@ -250,7 +252,7 @@ async function externalEtcdAccess(invocation: Invocation, session: Session): Pro
     const endpoint = await firstWithQuorum(null, urls.map(pool.at), bounds);
     const { clusterId } = await endpoint.status(bounds);
     const node = async () => ({ report: null, address: '', clusterId });
-    return { url: endpoint.url, tls: options.tls, options: { ...options, clusterId }, node };
+    return { url: endpoint.url, files, tls: options.tls, options: { ...options, clusterId }, node };
   } finally {
     pool.close();
   }

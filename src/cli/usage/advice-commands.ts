@@ -1,5 +1,6 @@
-import { shellQuote } from '../../../machines/shell-quote.ts';
+import { shellQuote, shellWords } from '../../../machines/shell-quote.ts';
 import type { Step } from '../../cluster/usage/report.ts';
+import type { Credentials, Source } from './source.ts';
 
 // A shell takes these as redirections from a missing file, so it refuses to run the line.
 export const urlPlaceholder = '<CLUSTER_URL>';
@@ -7,7 +8,7 @@ export const memberPlaceholder = '<MEMBER_URL>';
 export const contextPlaceholder = '<KUBE_CONTEXT>';
 
 /** How commands reach the cluster that was read. A URL is null if the operator must fill it in. */
-export interface Reach {
+export interface Reach extends Pick<Source, 'memberNames' | 'credentials'> {
   readonly url: string | null;
   /** The leader comes last. */
   readonly memberUrls: readonly (string | null)[];
@@ -18,8 +19,9 @@ export interface Reach {
 export const unknownReach: Reach = { url: null, memberUrls: [null], onNode: null };
 
 /** S22: every line names its cluster, so that it is also safe if it is pasted alone. */
-export function commandsOf(step: Step, { url, memberUrls, onNode }: Reach): string[] {
-  const etcdctl = etcdctlAt(url, urlPlaceholder);
+export function commandsOf(step: Step, reach: Reach): string[] {
+  const { url, memberUrls, memberNames = [], credentials = {}, onNode } = reach;
+  const etcdctl = etcdctlAt(url, urlPlaceholder, credentials);
   // The default of 5 s is too short for a large database.
   const slow = '--command-timeout 10m';
   switch (step.kind) {
@@ -30,9 +32,10 @@ export function commandsOf(step: Step, { url, memberUrls, onNode }: Reach): stri
     case 'compact':
       return [`${etcdctl} ${slow} compact --physical ${step.revision}`];
     case 'defragment':
-      if (onNode !== null) return [onNode('e2d defrag')];
+      // Unless named, an idle member is skipped: etcd counts free pages only after a later write.
+      if (onNode !== null) return [onNode(shellWords(['e2d', 'defrag', ...memberNames]))];
       return [...new Set(memberUrls)].map(
-        (memberUrl) => `${etcdctlAt(memberUrl, memberPlaceholder)} ${slow} defrag`,
+        (memberUrl) => `${etcdctlAt(memberUrl, memberPlaceholder, credentials)} ${slow} defrag`,
       );
     case 'disarm': {
       // S2: etcdctl clears every alarm, including one that was raised after the database was read.
@@ -43,6 +46,16 @@ export function commandsOf(step: Step, { url, memberUrls, onNode }: Reach): stri
 }
 
 /** etcdctl refuses `--endpoints` if the variable is set, and the variable may name another etcd. */
-function etcdctlAt(url: string | null, placeholder: string): string {
-  return `ETCDCTL_ENDPOINTS=${url === null ? placeholder : shellQuote(url)} etcdctl`;
+function etcdctlAt(url: string | null, placeholder: string, credentials: Credentials): string {
+  const { caCertFile, certFile, keyFile, user, passwordFile } = credentials;
+  const variables = { CACERT: caCertFile, CERT: certFile, KEY: keyFile, USER: user };
+  return [
+    `ETCDCTL_ENDPOINTS=${url === null ? placeholder : shellQuote(url)}`,
+    ...Object.entries(variables).flatMap(([name, value]) =>
+      value ? [`ETCDCTL_${name}=${shellQuote(value)}`] : [],
+    ),
+    // etcdctl's password prompt would be invisible in the line that lists the alarms.
+    ...(passwordFile ? [`ETCDCTL_PASSWORD="$(head -n 1 ${shellQuote(passwordFile)})"`] : []),
+    'etcdctl',
+  ].join(' ');
 }

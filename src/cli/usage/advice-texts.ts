@@ -1,5 +1,5 @@
 import { say } from '../../base/errors/say.ts';
-import { defaultQuotaBytes } from '../../cluster/usage/advise.ts';
+import { defaultQuotaBytes, minGainBytes } from '../../cluster/usage/advise.ts';
 import type { Advice, Step } from '../../cluster/usage/report.ts';
 import { formatSize } from '../output/amounts.ts';
 import {
@@ -20,7 +20,9 @@ interface Paragraph {
 /** etcd warns at its start about a larger quota. */
 const maxSuggestedQuotaBytes = 8 * 2 ** 30;
 const placeholders = {
-  [urlPlaceholder]: 'a client URL of the cluster that this database came from',
+  [urlPlaceholder]:
+    'a client URL of the cluster that this database came from. With TLS or users, also set ' +
+    'ETCDCTL_CACERT, ETCDCTL_CERT, ETCDCTL_KEY or ETCDCTL_USER',
   [memberPlaceholder]: 'the client URL of each remaining member in turn, the leader last',
   [contextPlaceholder]: 'the kubectl context of this cluster',
 };
@@ -37,10 +39,11 @@ export function adviceTexts(report: UsageReport, reach: Reach): Paragraph[] {
   const replacements = Object.entries(placeholders)
     .filter(([placeholder]) => commands.includes(placeholder))
     .map(([placeholder, meaning]) => ({ text: `Replace ${placeholder} with ${meaning}.` }));
-  const isOrdinary = steps.length === 0 && report.cause.kind === 'live-data';
+  const isOnlyAlarm = report.advice[0]?.action === 'disarm';
+  const isOrdinary = isOnlyAlarm || (steps.length === 0 && report.cause.kind === 'live-data');
   const label = steps.length === 0 ? 'If it keeps growing' : 'Lasting fix';
   return [
-    { text: describeCause(report) },
+    { text: isOnlyAlarm ? describeAlarm(report) : describeCause(report) },
     { text: [describeSize(report), ...verdictOf(report)].join(' ') },
     ...steps,
     ...replacements,
@@ -48,16 +51,29 @@ export function adviceTexts(report: UsageReport, reach: Reach): Paragraph[] {
   ];
 }
 
-function describeSize({ databaseBytes, quotaBytes, isFull, source }: UsageReport): string {
+/** What a database with room holds is not why etcd rejects writes. */
+function describeAlarm({ source }: UsageReport): string {
+  return source.memberUrls?.includes(null) === false
+    ? 'The database has room again, but the NOSPACE alarm is still raised.'
+    : 'The NOSPACE alarm is raised, but this member has room. If another one is still full, ' +
+        'defragment it first.';
+}
+
+function describeSize(report: UsageReport): string {
+  const { databaseBytes, largestMemberBytes, quotaBytes, isFull, source } = report;
   if (source.isRebuilt) {
     return (
       "It was rebuilt from the change log, so the cluster's old revisions, free pages, unused " +
       'leases, alarms and quota are unknown. For those, read the running cluster.'
     );
   }
-  const size = `The database uses ${formatSize(databaseBytes)}`;
+  const subject =
+    largestMemberBytes - databaseBytes < minGainBytes
+      ? 'The database'
+      : `The member shown below uses ${formatSize(databaseBytes)}, but the largest`;
+  const size = `${subject} uses ${formatSize(largestMemberBytes)}`;
   if (quotaBytes !== null) {
-    const percent = Math.round((100 * databaseBytes) / quotaBytes);
+    const percent = Math.round((100 * largestMemberBytes) / quotaBytes);
     return `${size} of its ${formatSize(quotaBytes)} quota (${percent || 'under 1'}%).`;
   }
   const assumed = isFull ? 'this size' : `etcd's default of ${formatSize(defaultQuotaBytes)}`;

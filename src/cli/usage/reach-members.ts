@@ -12,10 +12,10 @@ export async function reachMembers(
   own: ReachedMember,
   { endpoints, givenUrls }: Pick<EtcdCluster, 'endpoints'> & { givenUrls: readonly string[] },
   signal: AbortSignal,
-): Promise<(ReachedMember | null)[]> {
+): Promise<{ members: (ReachedMember | null)[]; memberNames: string[] }> {
   const { memberId, clusterId, leaderId, raftTerm } = own.status;
   const list = await own.endpoint.memberList({ signal, linearizable: false }).catch(() => null);
-  if (list === null) return [null];
+  if (list === null) return { members: [null], memberNames: [] };
   const voters = list.members.filter(({ learner }) => !learner);
   // S22: at this end of a tunnel, the URLs that the members advertise can belong to another etcd.
   const isDirect = voters.some(
@@ -34,9 +34,10 @@ export async function reachMembers(
   };
   const urls = [...new Set([...givenUrls, ...others.flatMap(({ clientUrls }) => clientUrls)])];
   const reached = [own, ...(await Promise.all(urls.map((url) => probe(url).catch(() => null))))];
-  return voters
+  const members = voters
     .sort((first, second) => Number(first.id === leaderId) - Number(second.id === leaderId))
     .map(({ id }) => reached.find((member) => member?.status.memberId === id) ?? null);
+  return { members, memberNames: voters.map(({ name }) => name) };
 }
 
 /** S36: a snapshot loads the member that sends it, and every write waits for the leader. */

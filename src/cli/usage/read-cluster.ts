@@ -1,13 +1,14 @@
+import { isInContainer } from '../../base/config/container.ts';
 import { requireSpaceForFile } from '../../cluster/backup/snapshots/disk-space.ts';
 import { snapshotSourceOf } from '../../cluster/backup/snapshots/member-snapshot-source.ts';
 import { saveToFile } from '../../cluster/backup/snapshots/save-to-file.ts';
 import { withTemporaryFile } from '../../cluster/backup/temporary-file.ts';
 import { externalEtcdOf } from '../backup/external-etcd.ts';
-import { withOwnCluster } from '../etcd/own-cluster.ts';
+import { type EtcdAccess, withOwnCluster } from '../etcd/own-cluster.ts';
 import { namesExternalEtcd } from '../own-flags.ts';
 import { backedUpRevisionOf } from './backed-up-revision.ts';
 import { preferFollower, reachMembers } from './reach-members.ts';
-import type { ReadDatabase, SourceContext } from './source.ts';
+import type { Credentials, ReadDatabase, SourceContext } from './source.ts';
 
 /** Reads a running cluster through one snapshot. */
 export function readCluster<T>(context: SourceContext, read: ReadDatabase<T>): Promise<T> {
@@ -17,11 +18,11 @@ export function readCluster<T>(context: SourceContext, read: ReadDatabase<T>): P
     const { source, ...facts } = await withOwnCluster(
       invocation,
       session,
-      async (cluster, node) => {
+      async (cluster, node, access) => {
         const own = { endpoint: cluster.own, status: await cluster.own.status({ signal }) };
         const isExternal = namesExternalEtcd(invocation);
         const givenUrls = isExternal ? externalEtcdOf(invocation, session).urls : [];
-        const members = await reachMembers(own, { ...cluster, givenUrls }, signal);
+        const { members, memberNames } = await reachMembers(own, { ...cluster, givenUrls }, signal);
         const { endpoint: etcd, status } = await preferFollower(own, members, signal);
         await requireSpaceForFile(path, status.dbSizeBytes);
         await saveToFile({
@@ -37,8 +38,11 @@ export function readCluster<T>(context: SourceContext, read: ReadDatabase<T>): P
         const origin = { kind: 'cluster', name: etcd.url, isRebuilt: false } as const;
         // Some ports serve no metrics, and a negative quota turns it off.
         const usage = await own.endpoint.quotaUsage({ signal }).catch(() => null);
+        // The image's etcdctl finds its node's credentials, even while the password changes.
+        const isPreset = isLocalNode && isInContainer(session.environment.env);
+        const credentials = isPreset ? {} : credentialsOf(access);
         return {
-          source: { ...origin, clusterId, isLocalNode, memberUrls },
+          source: { ...origin, clusterId, isLocalNode, memberUrls, memberNames, credentials },
           quotaBytes: usage !== null && usage.quotaBytes > 0 ? usage.quotaBytes : null,
           largestMemberBytes: Math.max(...members.map((member) => member?.status.dbSizeBytes ?? 0)),
           backedUpRevision: await backedUpRevisionOf(clusterId, reached.report, context),
@@ -47,4 +51,11 @@ export function readCluster<T>(context: SourceContext, read: ReadDatabase<T>): P
     );
     return read(source, { path, isVerified: true, ...facts });
   });
+}
+
+function credentialsOf({ files = {}, options: { login } }: EtcdAccess): Credentials {
+  // Setting this variable to the name alone would drop the password in it.
+  if (login === undefined || login.passwordFile === '$ETCDCTL_USER') return files;
+  const { user, passwordFile, password } = login;
+  return { ...files, user, ...(password === undefined && { passwordFile }) };
 }

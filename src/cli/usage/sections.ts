@@ -27,20 +27,21 @@ export function headline({ source, fileBytes, revision, isFull, leases }: UsageR
   return `${source.name}: ${size}${isFull ? ', NOSPACE alarm raised' : ''}`;
 }
 
-export function notes({ prefix, total }: UsageReport): string[] {
-  const scope =
-    `Prefix ${prefix}: ${keysText(total)}, ${formatSize(total.liveBytes)} live, ` +
-    `${formatSize(total.oldBytes)} in old revisions.`;
+export function notes({ prefix, total, source }: UsageReport): string[] {
+  const old = source.isRebuilt ? '' : `, ${formatSize(total.oldBytes)} in old revisions`;
+  const scope = `Prefix ${prefix}: ${keysText(total)}, ${formatSize(total.liveBytes)} live${old}.`;
   return prefix === '' ? [] : [scope];
 }
 
-export function partsOf({ parts, fileBytes }: UsageReport) {
+export function partsOf({ parts, fileBytes, source }: UsageReport) {
   const part = (name: string, bytes: number, meaning: string) => ({
     ...{ name, bytes, meaning, size: formatSize(bytes) },
     share: `${Math.round((100 * bytes) / fileBytes)}%`,
   });
+  const live = part('Live data', parts.liveBytes, 'current keys and values');
+  if (source.isRebuilt) return [live];
   return [
-    part('Live data', parts.liveBytes, 'current keys and values'),
+    live,
     part('Old revisions', parts.oldBytes, 'overwritten or deleted, until a compaction'),
     part('Free pages', parts.freeBytes, 'unused, until a defragmentation'),
     part('Overhead', parts.overheadBytes, 'metadata, leases, and unused space within pages'),
@@ -65,7 +66,16 @@ export function sectionsOf(
     ]),
     largestSection(largestKeys.slice(0, limits.keys)),
     rewrittenSection(mostRewrittenKeys.slice(0, limits.keys)),
-  ].filter(({ rows }) => rows.length > 0);
+  ]
+    .filter(({ rows }) => rows.length > 0)
+    .map((section) => (report.source.isRebuilt ? withoutHistory(section) : section));
+}
+
+/** The change log does not say which revisions the cluster had compacted. */
+function withoutHistory({ header, rows }: Section): Section {
+  const known = (cells: readonly string[]) =>
+    cells.filter((_, at) => header[at] !== 'OLD' && header[at] !== 'REVISIONS');
+  return { header: known(header), rows: rows.map(known) };
 }
 
 function restOf(total: Totals, shown: readonly Totals[]): NamedTotals[] {

@@ -63,7 +63,7 @@ export function readSince(
 ): Promise<UsageOverTime> {
   const kubernetesRoot = kubernetes && keyNamed(kubernetes.root);
   const opened = new Set(
-    kubernetes ? [] : groups.flatMap((group) => parentsOf(keyNamed(group.prefix))),
+    groups.flatMap((group) => (group.kind === null ? parentsOf(keyNamed(group.prefix)) : [])),
   );
   return withReadProgress(history, invocation.terminal, (context) =>
     readUsageOverTime(period, { prefix: keyNamed(prefix), kubernetesRoot, opened }, context),

@@ -1,4 +1,5 @@
 import type { ClusterFacts, UsageRequest } from '../../cluster/usage/analyze.ts';
+import type { ClientFiles } from '../backup/external-etcd.ts';
 import type { Invocation } from '../command.ts';
 import type { ByteProgress } from '../output/byte-progress.ts';
 import type { Session } from '../session.ts';
@@ -16,6 +17,15 @@ export interface Source {
   readonly isLocalNode?: boolean;
   /** A URL that reaches each voter from here, or null. The leader comes last. */
   readonly memberUrls?: readonly (string | null)[];
+  /** The voters' names. Empty if they are unknown. */
+  readonly memberNames?: readonly string[];
+  readonly credentials?: Credentials;
+}
+
+/** What etcdctl needs besides the caller's environment. S20: it has no secret, only paths. */
+export interface Credentials extends ClientFiles {
+  readonly user?: string;
+  readonly passwordFile?: string;
 }
 
 export interface SourceContext {

@@ -59,12 +59,14 @@ async function preparePrinting(invocation: Invocation) {
 }
 
 function reachOf(
-  { kind, name, isLocalNode, memberUrls = [null] }: Source,
+  { kind, name, isLocalNode, memberUrls = [null], memberNames = [], credentials = {} }: Source,
   invocation: Invocation,
 ): Reach {
   return {
     url: kind === 'cluster' ? name : null,
     memberUrls,
+    memberNames,
+    credentials,
     onNode: isLocalNode ? (text) => addNodeFlags(text, invocation) : null,
   };
 }

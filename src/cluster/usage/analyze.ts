@@ -24,11 +24,9 @@ const usualMinRecordBytes = 256;
 const maxExpectedKeys = 4_000_000;
 
 /** What a database file does not say about its cluster. */
-export interface ClusterFacts
-  extends Partial<Pick<DatabaseUsage, 'quotaBytes' | 'backedUpRevision'>> {
-  /** Members have different amounts of free pages, and any of them can raise the alarm. */
-  readonly largestMemberBytes?: number;
-}
+export type ClusterFacts = Partial<
+  Pick<DatabaseUsage, 'quotaBytes' | 'backedUpRevision' | 'largestMemberBytes'>
+>;
 
 export interface UsageRequest extends ClusterFacts {
   /** In latin1. */
@@ -76,23 +74,24 @@ async function analyze(request: UsageRequest, fileBytes: number): Promise<Databa
   const whole = describeKeys(table, '', kubernetesRoot);
   const { leases } = pages;
   const databaseBytes = pages.allPages * pages.pageSize;
+  const largestMemberBytes = Math.max(databaseBytes, request.largestMemberBytes ?? 0);
   const sizes = new PackedSizes(table, pages);
   const live = sizes.compacted();
-  const [now, defragmented] = isRebuilt ? [live, live] : [databaseBytes, sizes.defragmented()];
+  const [now, defragmented] = isRebuilt ? [live, live] : [largestMemberBytes, sizes.defragmented()];
   const cause = findCause({ ...whole, table, survey, leases, bytes: { now, defragmented, live } });
   const compactTo = compactionTarget({ revision, compactedRevision, backedUpRevision });
   const advice = advise({
     ...{ isFull, hasCorruptAlarm, quotaBytes, cause, groups: whole.groups },
     compactTo,
     bytes: {
-      now: Math.max(now, request.largestMemberBytes ?? 0),
+      now,
       defragmented,
       compacted: survey.recordsAfterBackup > 0 ? sizes.compacted(survey.recordsAfterBackup) : live,
     },
   });
   return {
     ...{ revision, compactedRevision, fileBytes, databaseBytes, quotaBytes, backedUpRevision },
-    ...{ isFull, hasCorruptAlarm, leases, cause, advice },
+    ...{ largestMemberBytes, isFull, hasCorruptAlarm, leases, cause, advice },
     parts: partsOf(table, pages, fileBytes),
     ...(prefix === '' ? whole : describeKeys(table, prefix, kubernetesRoot)),
   };

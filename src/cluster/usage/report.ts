@@ -7,6 +7,8 @@ export interface DatabaseUsage {
   readonly fileBytes: number;
   /** The size that counts for the quota. A data directory's file has more space reserved. */
   readonly databaseBytes: number;
+  /** Members have different amounts of free pages, and any of them can raise the alarm. */
+  readonly largestMemberBytes: number;
   /** Null unless a running etcd reports it. */
   readonly quotaBytes: number | null;
   /** The newest revision that is known to be backed up. No advice compacts beyond it. */
@@ -106,7 +108,7 @@ export interface Advice {
   readonly action: Step['kind'];
   /** The Events to delete. */
   readonly group: GroupUsage | null;
-  /** An estimate of how much smaller `databaseBytes` is after all the steps. */
+  /** An estimate of how much smaller `largestMemberBytes` is after all the steps. */
   readonly freesBytes: number;
   /** Always false. Release 0.4.0 set it for a deletion without a command. */
   readonly needsOwner: boolean;

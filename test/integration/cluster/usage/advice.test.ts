@@ -1,7 +1,11 @@
 import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { createEndpointPool } from '../../../../src/adapters/etcd/client/endpoint-pool.ts';
+import { unknownReach } from '../../../../src/cli/usage/advice-commands.ts';
+import { renderUsage } from '../../../../src/cli/usage/render.ts';
+import { analyzeDatabase } from '../../../../src/cluster/usage/analyze.ts';
 import { awkwardTexts, controlCharacter, wordsInShell } from '../../../support/awkward-text.ts';
 import { BackupProcess } from '../../../support/backup-process.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
@@ -120,9 +124,25 @@ test('S2: no advice clears a corruption alarm, even a later one', async () => {
   await etcd.raise('NOSPACE');
   const [advice] = (await usageOf(...etcd.source)).advice;
   expect(advice?.steps).toEqual([{ kind: 'disarm' }]);
+  expect((await callE2d('usage', ...etcd.source)).out).toMatch(/^The database has room again/);
   await etcd.raise('CORRUPT');
   await expect(paste(advice?.commands ?? [])).rejects.toThrow();
   expect(await usageOf(await etcd.save())).toMatchObject({ hasCorruptAlarm: true, advice: [] });
+});
+
+test('the largest member decides the cause, and a rebuilt point shows no history', async () => {
+  const etcd = await SmallEtcd.start();
+  await etcd.put(['/app/key'], 'value');
+  const { quotaBytes } = SmallEtcd;
+  const usage = await analyzeDatabase({
+    ...{ path: await etcd.save(), prefix: '/', isRebuilt: false, isVerified: true },
+    ...{ quotaBytes, largestMemberBytes: quotaBytes, signal: new AbortController().signal },
+  });
+  const textOf = (isRebuilt: boolean) =>
+    renderUsage({ ...usage, source: { kind: 'backup', name: 'one', isRebuilt } }, unknownReach);
+  expect(usage.cause.kind).toBe('free-pages');
+  expect(textOf(false)).toContain('(100%)');
+  expect(textOf(true)).not.toMatch(/Old revisions|OLD|in old revisions/);
 });
 
 test('a follower sends the snapshot, and a tunnel hides the advertised URLs', async () => {
@@ -153,11 +173,24 @@ test('a follower sends the snapshot, and a tunnel hides the advertised URLs', as
 });
 
 test('a cluster with users needs a login', async () => {
-  const { url, source } = await SmallEtcd.start('--bcrypt-cost=4');
+  const etcd = await SmallEtcd.start('--bcrypt-cost=4');
+  const { url, source } = etcd;
+  const passwordFile = `${await etcd.save()} password`;
+  await writeFile(passwordFile, 'secret\n', { mode: 0o600 });
+  await etcd.raise('NOSPACE');
   const enable = ['user add root:secret', 'user grant-role root root', 'auth enable'];
   await paste([`export ETCDCTL_ENDPOINTS=${url}`, ...enable.map((line) => `etcdctl ${line}`)]);
   const refused = await callE2d('usage', ...source);
   expect(refused).toMatchObject({ exit: 1, out: '' });
+  const full = await usageOf(
+    ...source,
+    '--etcd-user',
+    'root',
+    '--etcd-password-file',
+    passwordFile,
+  );
+  expect(JSON.stringify(full)).not.toContain('secret');
+  await paste(full.advice[0]?.commands ?? []);
   process.env['ETCDCTL_USER'] = 'root:secret';
   onTestFinished(() => void delete process.env['ETCDCTL_USER']);
   expect(await usageOf(...source)).toMatchObject({ total: { keys: 0 }, advice: [] });
@@ -185,7 +218,7 @@ test('a cluster that e2d manages is defragmented with e2d', async () => {
   const before = await usageOf('--data-dir', node.dataDir);
   const [advice] = before.advice;
   const [program, ...args] = wordsInShell(advice?.commands.join(' ') ?? '');
-  expect([program, ...args]).toEqual(['e2d', 'defrag', '--data-dir', node.dataDir]);
+  expect([program, ...args]).toEqual(['e2d', 'defrag', '--data-dir', node.dataDir, node.name]);
   for (const other of [
     ['--etcd-endpoints', `http://${node.endpoint}`],
     ['--data-dir', node.dataDir, '--client-addr', node.endpoint],

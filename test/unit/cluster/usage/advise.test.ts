@@ -55,3 +55,11 @@ test.each([
   const { stdout } = spawnSync('sh', ['-c', [etcdctl, ...lines].join('\n')]);
   expect(stdout.includes('cleared')).toBe(isCleared);
 });
+
+test('etcdctl gets the certificate files that e2d used', () => {
+  const credentials = { caCertFile: '/my ca', certFile: "/it's", keyFile: '/$key' };
+  const etcdctl = 'etcdctl() { printf %s "$ETCDCTL_CACERT,$ETCDCTL_CERT,$ETCDCTL_KEY"; }';
+  const reach = { ...unknownReach, memberUrls: ['unused'], credentials };
+  const script = [etcdctl, ...commandsOf({ kind: 'defragment' }, reach)].join('\n');
+  expect(`${spawnSync('sh', ['-c', script]).stdout}`).toBe(Object.values(credentials).join());
+});
