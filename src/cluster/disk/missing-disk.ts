@@ -1,6 +1,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { shellQuote } from '../../../machines/shell-quote.ts';
+import { ownerOfDenied, ownerRemedy } from '../../adapters/etcd/data-dir/ensure-data-dir.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import {
   isAtOrAbove,
@@ -137,10 +138,11 @@ export async function recordDisk(location: MarkerLocation): Promise<void> {
 }
 
 /** Treats an unreadable marker as a missing disk, because it may record one. */
-function unknownDisk(error: unknown): MissingDisk {
-  const remedy = error instanceof E2dError ? error.remedy : undefined;
-  const defaultRemedy = 'make that file readable by the user that runs e2d';
-  return { problem: textOf(error), remedy: remedy ?? defaultRemedy };
+async function unknownDisk(error: unknown): Promise<MissingDisk> {
+  const problem = textOf(error);
+  if (error instanceof E2dError && error.remedy) return { problem, remedy: error.remedy };
+  const remedy = 'make that file readable by the user that runs e2d';
+  return { problem, remedy: ownerRemedy(await ownerOfDenied(error), remedy) };
 }
 
 const pollIntervalMs = 1_000;

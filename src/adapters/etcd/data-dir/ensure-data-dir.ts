@@ -67,6 +67,13 @@ export function ownerRemedy(owner: number | undefined, text: string): string {
   return say`${{ action: 'earlier-values', name: `podSecurityContext.runAsUser=${owner}`, text }}`;
 }
 
+/** Returns the user whose file or directory caused a permission error, if that can be seen. */
+export async function ownerOfDenied(error: unknown): Promise<number | undefined> {
+  const { path } = error as NodeJS.ErrnoException;
+  const visible = path && isPermissionError(error) ? await nearestVisible(path) : null;
+  return visible === null ? undefined : (await lstat(visible).catch(() => null))?.uid;
+}
+
 /**
  * Returns the directory itself, or the nearest visible ancestor if permissions hide it. Null if the
  * directory does not exist.
