@@ -23,7 +23,9 @@ export async function awaitRemedies(
       const isSingleCommand = remedies.length === 1 && remedies[0]?.kind === 'command';
       expect(printed).toContain('What to do: ');
       for (const { text, args } of remedies) {
-        expect(printed).toContain(isSingleCommand ? `e2d ${args.join(' ')}` : text);
+        // JSON has a command for another node in backticks, and the terminal in quotes.
+        const quoted = text.replaceAll('`', '"');
+        expect(printed).toContain(isSingleCommand ? `e2d ${args.join(' ')}` : quoted);
       }
       return remedies.length > 0 && remedies;
     },
