@@ -32,6 +32,9 @@ const volumesSchema = z.object({
         name: z.string(),
         labels: z.object({ node: z.string().optional() }).default({}),
       }),
+      spec: z.object({
+        claimRef: z.object({ name: z.string(), namespace: z.string() }).optional(),
+      }),
       status: z.object({ phase: z.string() }),
     }),
   ),
@@ -62,7 +65,14 @@ export async function reconcileVolumes(): Promise<void> {
     const node = claim.metadata.annotations['volume.kubernetes.io/selected-node'];
     const name = `pvc-${claim.metadata.uid}`;
     if (node === undefined || volumes.some(({ metadata }) => metadata.name === name)) continue;
-    await createVolume(name, node, claim);
+    // The scheduler can select a node before Kubernetes binds a volume that a story has reserved.
+    const isReserved = volumes.some(
+      ({ spec: { claimRef }, status }) =>
+        status.phase !== 'Released' &&
+        claimRef?.name === claim.metadata.name &&
+        claimRef.namespace === claim.metadata.namespace,
+    );
+    if (!isReserved) await createVolume(name, node, claim);
   }
   for (const { metadata, status } of volumes) {
     if (status.phase !== 'Released' || metadata.labels.node === undefined) continue;
