@@ -46,6 +46,14 @@ class Store {
     expect({ missing, problems }, JSON.stringify(ranges)).toEqual({ missing: [], problems: [] });
   }
 
+  /** A writer continues the previous change log up to its own snapshot in the background. */
+  async hasNoGap(from: number, to: number): Promise<void> {
+    await waitUntil(() => this.expectNoGap(from, to).then(() => true), {
+      what: 'the change logs are joined',
+      withinMs: deadlineMs,
+    });
+  }
+
   /** `written` is what etcd held in the end. */
   async expectRestores(program: Program, revision: number, written: readonly StoredKey[]) {
     const file = join(this.#directory, 'restored.db');
@@ -140,6 +148,7 @@ describe.skipIf(!hasCommit(latestReleaseCommit))('an upgrade from the latest rel
     await client.assertAllAcknowledged(old.gateway);
     const written = await old.gateway.list(prefix);
     const { lineage } = await identityOf(old);
+    await store.hasNoGap(first, last);
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
 
     await store.expectNoGap(first, last);
