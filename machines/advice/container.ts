@@ -10,13 +10,13 @@ export function inPod(pod: Pod | null, command: readonly string[]): string {
   return shellWords([...exec, ...command]);
 }
 
-/** The steps that run a program in e2d's image. A node has the name of its pod. */
-export function imageSteps(pod: Pod | null) {
+/** The steps that run a program in e2d's image. Only the chart names nodes after their pods. */
+export function imageSteps(pod: Pod | null, { namesArePods = false } = {}) {
   const calls = (command: readonly string[], on?: Step<'run'>['on'], join = joinWithAnd) => {
     if (on === undefined || on.length === 0) return `"${inPod(pod, command)}"`;
     const [program, ...args] = command;
     const bare = program === 'e2d' ? e2d(args, on) : `"${shellWords(command)}"`;
-    if (pod === null) return bare + where(on, join);
+    if (pod === null || !namesArePods) return bare + where(on, join);
     if (typeof on === 'string') return `"${inPod({ ...pod, name: 'POD' }, command)}" for ${on}`;
     return join(on.map((name) => `"${inPod({ ...pod, name }, command)}"`));
   };

@@ -11,7 +11,7 @@ const bucketAccess = 'backup.credentialsSecret, or a role in serviceAccount.anno
 /** Nothing falls back to the words for a shell, so a new step does not compile without an entry. */
 export function helmTable(release: HelmRelease): Table {
   return {
-    ...imageSteps(release.pod),
+    ...imageSteps(release.pod, { namesArePods: true }),
     ...valueSteps(release),
     ...reinstallSteps(release),
     ...memberSteps(release),

@@ -135,13 +135,18 @@ test.each([
 });
 
 test('in a pod, only a command for that pod gets its directory', () => {
-  const env = { E2D_CONTAINER: 'true', POD_NAME: 'n1', POD_NAMESPACE: 'db' };
+  const daemonSet = { E2D_CONTAINER: 'true', POD_NAME: 'n1', POD_NAMESPACE: 'db' };
+  const env = { ...daemonSet, HELM_RELEASE: 'db' };
   const given = [{ option: 'data-dir', origin: '', text: 'd1' }];
   const caller = { commands, flags: { given, problems: [], warnings: [] } };
   const advice = advise(runCommand(['recover']), runCommand(['recover'], { on: ['n2'] }));
   expect(addNodeFlags(renderAdvice(advice, platformOf(env)).command, caller, env)).toBe(
     'Run "kubectl -n db exec -it n1 -- e2d recover --data-dir d1". ' +
       'Run "kubectl -n db exec -it n2 -- e2d recover".',
+  );
+  // Without the chart, a node's name is not that of its pod.
+  expect(addNodeFlags(renderAdvice(advice, platformOf(daemonSet)).command, caller, daemonSet)).toBe(
+    'Run "kubectl -n db exec -it n1 -- e2d recover --data-dir d1". Run `e2d recover` on n2.',
   );
 });
 
