@@ -14,6 +14,11 @@ Parameters:
     Type: Number
     Default: 3
     AllowedValues: [3, 5]
+  ClusterExists:
+    Type: String
+    Default: "false"
+    AllowedValues: ["false", "true"]
+    Description: Set it to true once the cluster runs. New instances then never create an empty one.
   VpcId:
     Type: AWS::EC2::VPC::Id
   SubnetIds:
@@ -194,6 +199,7 @@ Resources:
               data-dir: /var/lib/e2d/etcd
               etcd-cache-dir: /var/cache/e2d
               required-cluster-size: ${ClusterSize}
+              cluster-exists: ${ClusterExists}
               peer-discovery: aws-autoscaling-group
               aws-lifecycle-hooks: true
 

@@ -6,6 +6,7 @@ const bucketSecret = 'backup.credentialsSecret';
 /** The value of the Helm chart that sets an option. A test compares this with the templates. */
 export const chartValues: Readonly<Record<string, string>> = {
   'required-cluster-size': 'replicaCount',
+  'cluster-exists': 'clusterExists',
   'etcd-extra-args': 'etcdFlags',
   'grpc-gateway': 'gateway.enabled',
   'ca-cert': tlsSecret,

@@ -39,6 +39,7 @@ function valueSteps(release: HelmRelease) {
     'set-options': ({ options, without }) =>
       words`upgrade the release with ${options}${without ? '=""' : ''}`,
     'apply-options': () => 'upgrade the release',
+    'apply-to-waiting': () => 'upgrade the release without --wait. Then delete its pods',
     'outside-helm': () => '',
   } satisfies Partial<Table>;
 }
@@ -52,6 +53,8 @@ function reinstallSteps({ pod, release }: HelmRelease) {
       `Go back to ${name}, with which this volume was last used. After an upgrade, upgrade again with the earlier values. After a new installation, ${uninstall}, and install with the earlier values.`,
     'return-to-address': ({ name }) =>
       `${uninstall}. Then install on them with the release name, namespace and clusterDomain of ${name}`,
+    'find-cluster': () =>
+      'if the release name, namespace or fullnameOverride has changed, go back to the earlier one, whose volumes have the data',
     'start-original': () =>
       'if the release of those members still runs, leave it alone, and do not restore here. If it is down, bring its pods back with their volumes',
     'make-copy': () =>

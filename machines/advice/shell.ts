@@ -70,6 +70,7 @@ const actions: ActionTable = {
   'set-options': ({ options, nodes = 'e2d', verb = 'restart', without, oneAtATime }) =>
     words`${verb} ${nodes} ${without ? 'without' : 'with'} ${options}${oneAtATime ? ', one at a time' : ''}`,
   'apply-options': () => 'restart e2d',
+  'apply-to-waiting': () => 'restart e2d on all nodes',
   'add-etcd-flag': ({ name, value }) =>
     `add ${shellQuote(`--${name}=${value}`)} to --etcd-extra-args on every node, ` +
     'and restart e2d on one at a time',
@@ -90,6 +91,8 @@ const actions: ActionTable = {
     "if its source needs this etcd, as Kubernetes may, restart all nodes with each other's addresses in --bootstrap-addrs",
   'match-gossip-keys': () => 'give them the same gossip key, and each a different --name',
   'forget-address': () => 'remove its address from --bootstrap-addrs and --peer-discovery',
+  'find-cluster': () =>
+    "start the cluster's members, or check that the data disks are mounted at --data-dir",
   'correct-cluster': () => 'if this node belongs to another cluster, correct --bootstrap-addrs',
   'return-to-address': ({ name, isIp }) =>
     `${isIp ? `run "ip addr add ${name} dev INTERFACE" here` : `make the name ${name} resolve to this machine`}, and restart only this node with --host ${name}`,

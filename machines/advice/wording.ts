@@ -71,6 +71,8 @@ interface Actions {
   };
   /** Makes an option take effect that was just changed. */
   'apply-options': object;
+  /** The same for all nodes, while none of them serves. */
+  'apply-to-waiting': object;
   'add-etcd-flag': { readonly name: string; readonly value: string | number };
 
   'start-missing': { readonly nodes: string };
@@ -86,6 +88,8 @@ interface Actions {
   'bypass-discovery': object;
   'match-gossip-keys': object;
   'forget-address': object;
+  /** For nodes that find no trace of a cluster that should exist. */
+  'find-cluster': object;
   'correct-cluster': object;
   'rename-node': object;
   /** `name` is the host at which the cluster lists this member. */

@@ -24,6 +24,7 @@ import {
   resumeRestore,
 } from './decide-restore.ts';
 import type { Decision } from './decision.ts';
+import { askForDeclaredCluster } from './declared-cluster.ts';
 import { decideWithSecondDisk } from './duplicate-disk.ts';
 import { applicableAnswer } from './foreign-nodes.ts';
 import {
@@ -451,7 +452,8 @@ function decideNewCluster(facts: LifecycleFacts): Decision {
         askForForgottenStore(facts, situation) ??
         askForOtherMembers(facts, situation) ??
         askForOneSource(facts, situation) ??
-        decideCopy(facts, situation) ?? {
+        decideCopy(facts, situation) ??
+        askForDeclaredCluster(facts, situation) ?? {
           kind: 'act',
           path: 'bootstrap-new',
           rule: 'S7',

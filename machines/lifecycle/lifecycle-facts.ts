@@ -71,6 +71,8 @@ export interface LifecycleFacts {
   readonly storeUrl: string | null;
   /** The cluster whose snapshot would be restored, or null if it is unknown. */
   readonly origin: SnapshotOrigin | null;
+  /** Absent without `--cluster-exists`. */
+  readonly clusterExists?: true | undefined;
   /** Absent without `--restore-from`. */
   readonly restoreFrom?: RestoreFrom | undefined;
   /** Absent until that source has been read. */

@@ -40,6 +40,7 @@ function lifecycleFacts(context: SupervisorContext): LifecycleFacts {
     storesDiffer: context.storesDiffer,
     storeUrl: context.settings.snapshots?.url ?? null,
     origin: context.storeOrigin,
+    clusterExists: context.settings.clusterExists,
     restoreFrom: context.settings.restoreFrom,
     restoreSource: context.restoreSource,
   };

@@ -17,6 +17,8 @@ export interface NodeSettings extends MachinePlacement {
   readonly requiredSize: number;
   /** Every node in gossip then has this label, and claims to be of the same cluster (S33). */
   readonly hasGossipLabel?: true;
+  /** The operator has declared that the cluster exists, so no empty one is created (S7). */
+  readonly clusterExists?: true;
   readonly policy: MembershipPolicy;
   /** The time that a learner must stay within the allowed lag before it is promoted. */
   readonly learnerSteadyMs: number;

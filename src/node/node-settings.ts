@@ -26,6 +26,7 @@ export function settingsOf(
     clientUrl: config.urls.clientAdvertise,
     ...chartFields('node', config),
     ...(config.gossipLabel === null || config.observes ? {} : { hasGossipLabel: true }),
+    ...(config.clusterExists && { clusterExists: true }),
     policy: { ...chartFields('policy', config), learnerLagMaxEntries: usualLagEntries },
     learnerSteadyMs,
     observationGapMs,

@@ -8,6 +8,19 @@ const caughtBy = (test: string) => ({ file: 'test/unit/machines/lifecycle/decide
 /** Guards in the choice between the five startup paths. */
 export const lifecycleGuards: readonly Guard[] = [
   {
+    id: 'S7-declared-cluster',
+    rule: 'S7',
+    guard: 'no empty cluster is created with --cluster-exists',
+    prevents: 'Clients get an empty cluster after every trace of the real one is gone.',
+    file: 'machines/lifecycle/declared-cluster.ts',
+    find: 'if (!facts.clusterExists) return null;',
+    without: 'if (situation) return null;',
+    caughtBy: {
+      file: 'test/unit/machines/lifecycle/declared-cluster.test.ts',
+      test: 'S7: nodes never create an empty cluster if it is declared to exist',
+    },
+  },
+  {
     id: 'S1-unread-store',
     rule: 'S1',
     guard: 'a backup store that has not been read does not count as empty',

@@ -137,6 +137,12 @@ export const options = {
     defaultNote: 'none',
     field: 'node.gossipLabel',
   }),
+  'cluster-exists': option(kinds.toggle, {
+    group: 'Cluster',
+    help: 'never create an empty cluster, only join or restore one; set it after the first start',
+    default: 'false',
+    field: 'node.clusterExists',
+  }),
   'bootstrap-timeout': option(kinds.duration(1000), {
     group: 'Cluster',
     help: 'time to wait for the other nodes before reporting that an operator is needed',

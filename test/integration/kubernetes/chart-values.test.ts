@@ -27,6 +27,7 @@ function valueAt(values: unknown, path: string): unknown {
 
 /** Every text is different, so that it shows which value an option came from. */
 const values = {
+  clusterExists: true,
   etcdFlags: { 'max-txn-ops': 256 },
   gateway: { enabled: true },
   tls: {

@@ -22,6 +22,7 @@ const references: Readonly<Record<string, string>> = {
   Bucket: stack.bucket,
   CaPath: stack.caPath,
   ClusterSize: '3',
+  ClusterExists: 'false',
 };
 
 function substitute(text: string, more: Readonly<Record<string, string>> = {}): string {

@@ -11,6 +11,10 @@ imagePullSecrets: []
 # The number of members: 1, 3, 5 or 7. Change it with "helm upgrade", never with "kubectl scale".
 replicaCount: 3
 
+# Set this after the first installation. Pods then join or restore the cluster, but never create an
+# empty one, even if the volumes and backups are gone or the release has another name.
+clusterExists: false
+
 # Flags for etcd, without dashes, such as { max-txn-ops: 256 }.
 etcdFlags: {}
 # Options of "e2d run", by config key, such as { health-check-timeout: 2m }. They override the

@@ -36,6 +36,7 @@ describe('defaults', () => {
       requiredSize: 1,
       healthCheckIntervalMs: 60_000,
       healthCheckTimeoutMs: 300_000,
+      clusterExists: false,
       bootstrapTimeoutMs: 1_800_000,
       learnerTimeoutMs: 600_000,
       maxRemovalsPerHour: 3,

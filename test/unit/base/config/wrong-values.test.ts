@@ -77,6 +77,7 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
     ['n1=http://10.0.0.6:2380', /looks like etcd's --initial-cluster/],
   ],
   'gossip-label': [['two words', /letters, digits/]],
+  'cluster-exists': [['existing', /true or false/]],
   'bootstrap-timeout': [
     ['30', /a duration from 1s to 576h/],
     ['-5m', /a duration/],

@@ -39,6 +39,9 @@ peer-discovery: dns:{{ include "e2d.domain" . }}
 {{- /* A pod of another release can get the IP address of a former member. */}}
 gossip-label: {{ printf "%s.%s" (include "e2d.name" .) .Release.Namespace | sha256sum | trunc 16 | quote }}
 etcd-follow-installed: true
+{{- if .Values.clusterExists }}
+cluster-exists: true
+{{- end }}
 grpc-gateway: {{ .Values.gateway.enabled }}
 {{- with .Values.etcdFlags }}
 {{- $flags := list }}
