@@ -6,6 +6,32 @@ const inSplit = (test: string) => ({ file: 'test/unit/machines/lifecycle/split.t
 /** Guards that keep two clusters from sharing a Service. */
 export const splitGuards: readonly Guard[] = [
   {
+    id: 'S15-recovery-race',
+    rule: 'S15',
+    guard: 'a recovery runs only if it wins the claim',
+    prevents: 'Two nodes that cannot reach each other both rebuild the cluster.',
+    file: 'src/cluster/recovery/sole-recovery.ts',
+    find: 'if (rival !== null) throw rivalError(rival, options);',
+    without: '',
+    caughtBy: {
+      file: 'test/unit/cluster/recovery/sole-recovery.test.ts',
+      test: 'S15: of two recoveries that passed the check, only one runs',
+    },
+  },
+  {
+    id: 'S15-recovery-running',
+    rule: 'S15',
+    guard: 'the open claim of another node blocks a recovery',
+    prevents: 'Two nodes that cannot reach each other both rebuild the cluster.',
+    file: 'src/cluster/recovery/sole-recovery.ts',
+    find: 'running.name !== ignored',
+    without: 'running.name === ignored',
+    caughtBy: {
+      file: 'test/unit/cluster/recovery/sole-recovery.test.ts',
+      test: 'S15: an unfinished recovery blocks other nodes until an operator names it',
+    },
+  },
+  {
     id: 'S33-split-label',
     rule: 'S33',
     guard: 'only clusters with a gossip label can be in a split',

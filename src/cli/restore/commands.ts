@@ -64,6 +64,9 @@ export const restoreCommands: readonly Command[] = [
         help: "source to rebuild from: this node's data or a snapshot",
         defaultNote: 'the most complete source',
       }),
+      'ignore-recovery-on': option(text, {
+        help: 'name of a node whose unfinished recovery has died, and must not block this one',
+      }),
       ...requestFlags,
       ...nodeSelectionFlags,
       ...store,

@@ -1,4 +1,5 @@
 import { shellQuote } from '../../../machines/shell-quote.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
 import { runningEtcdUrls } from '../../adapters/etcd/process/pid-file.ts';
 import { throwOnConfigProblems } from '../../base/config/bad-config.ts';
 import { decideLogin } from '../../base/config/etcd-login.ts';
@@ -16,6 +17,7 @@ import {
   sourceRemedies,
 } from '../../cluster/recovery/plan-recovery.ts';
 import { recoverableLineage } from '../../cluster/recovery/refusals.ts';
+import { checkSoleRecovery, runUnclaimed } from '../../cluster/recovery/sole-recovery.ts';
 import { withLocalDataCheck } from '../../cluster/recovery/survivors.ts';
 import { askNodeStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
@@ -66,13 +68,18 @@ export async function run(invocation: Invocation): Promise<number> {
     const { snapshotId } = order;
     const backup = snapshotId === null ? null : stored.sourceOf(snapshotId);
     await preflightRestore({ order, report, source: backup }, invocation, session);
+    const lineage = order.successor ?? order.lineage;
+    const runRecovery = hasStore
+      ? await checkOtherRecoveries({ lineage, report }, invocation, session)
+      : runUnclaimed;
     if (isOn('dry-run', invocation)) return 0;
     await confirmLineage(
-      order.successor ?? order.lineage,
+      lineage,
       withSource(snapshotId ?? 'this-node', invocation),
       session,
     );
-    await executeRestore({ order, leftBehind: chosen.lost }, invocation, session).catch((error) => {
+    const recover = () => executeRestore({ order, leftBehind: chosen.lost }, invocation, session);
+    await runRecovery(recover).catch((error) => {
       if (!(error instanceof E2dError) || error.restorePoints.length === 0) throw error;
       // The node knows only the backup. A surviving member may have more than its next best point.
       const left = { ...choice, point: error.restorePoints[0], failed: chosen.source };
@@ -80,6 +87,27 @@ export async function run(invocation: Invocation): Promise<number> {
       throw new E2dError(error.message, { code: error.code, remedy, cause: error });
     });
     return 0;
+  });
+}
+
+function checkOtherRecoveries(
+  { lineage, report }: { readonly lineage: string; readonly report: StatusReport },
+  invocation: Invocation,
+  session: Session,
+) {
+  const ignored = commandFlag('ignore-recovery-on', invocation);
+  return checkSoleRecovery({
+    lineage,
+    node: { name: report.node.name, clientUrl: report.etcd.clientUrl },
+    ignored: typeof ignored === 'string' ? ignored : null,
+    commandIgnoring: (name) =>
+      commandLineWith(`--ignore-recovery-on ${shellQuote(name)}`, invocation, ['yes', 'lineage']),
+    withObjects: (work, signal) => {
+      const inStore = ({ snapshots }: StoreSession) => work(snapshots.catalogue.store.objects);
+      return withStore({ ...session, signal }, invocation, inStore, report);
+    },
+    warn: (message) => printWarnings([message], invocation),
+    signal: session.signal,
   });
 }
 

@@ -364,6 +364,21 @@ describe('e2d recover', () => {
     expect(result.out).toContain(`The cluster will be rebuilt from snapshot ${record.id}, with m1`);
   });
 
+  test('S15: is refused while another node recovers, unless that node is named', async () => {
+    node.status = quorumLostStatus();
+    node.after = [restored];
+    const args = ['recover', '--yes', '--lineage=l-1', await createStore()];
+    const claims = join(directory, 'store/e2d.recovery/l-1');
+    const rival = { name: 'm2', clientUrl: 'http://m2:2379', startedAt: '2026-11-21T10:00:00Z' };
+    await mkdir(join(claims, '00000001'), { recursive: true });
+    await writeFile(join(claims, '00000001/claim.json'), JSON.stringify(rival));
+    const override = expect.stringContaining('--ignore-recovery-on m2');
+    expect(await e2d(...args)).toMatchObject({ exit: 1, err: override });
+    expect(node.orders).toEqual([]);
+    expect(await e2d(...args, '--ignore-recovery-on=m2')).toMatchObject({ exit: 0 });
+    expect(await readdir(join(claims, '00000002'))).toEqual(['claim.json', 'finished.json']);
+  });
+
   test('lists sources without a backup store, and refuses local data that it cannot check', async () => {
     node.status = quorumLostStatus(null, 'readable');
     const result = await e2d('recover', '--source=this-node', '--yes', '--lineage=l-1');
