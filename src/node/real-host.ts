@@ -11,6 +11,7 @@ import { AdoptionLegacy } from '../cluster/adoption/adoption-legacy.ts';
 import type { StoreManager } from '../cluster/backup/manager.ts';
 import type { FileCertificateManager } from '../cluster/certificates/manager.ts';
 import { diskInspector } from '../cluster/disk/disk-inspector.ts';
+import { HiddenDataWatch } from '../cluster/disk/hidden-data.ts';
 import { LogPositionRecorder } from '../cluster/disk/log-position-recorder.ts';
 import { markerLocationOf } from '../cluster/disk/machine-marker.ts';
 import { realDiskHost } from '../cluster/disk/real-disk-host.ts';
@@ -42,14 +43,11 @@ export type RealHost = Awaited<ReturnType<typeof createRealHost>>;
 export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
   const { clock, log, endpoints, certificates } = deps;
   const { dataDir, stateDir } = config;
-  const markerLocation = markerLocationOf(config);
-  const logPosition = new LogPositionRecorder(config, { place: markerLocation, log });
-  const wal = new WalPlacement(config, markerLocation, clock);
-  const inspectDisk = diskInspector(config, markerLocation, wal);
+  const diskParts = diskPartsOf(config, deps);
+  const { markerLocation, memory: logPosition, wal, inspectDisk, hiddenData } = diskParts;
   const selector = new EtcdSelector(config, log);
   const binaries = (signal: AbortSignal, version?: string) => selector.get(signal, version);
   const warn = (message: string) => log.warn(message);
-  const diskParts = { markerLocation, memory: logPosition, wal, inspectDisk };
   const disk = realDiskHost(config, { ...deps, ...diskParts, chosen: selector });
   const onProgress = (message: string) => log.info(message);
   const staging = new RestoreStaging({ dataDir, clock, binaries, onProgress });
@@ -76,6 +74,7 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
   const onRunning = ({ record }: RunningEtcd) => {
     certificates?.noteStarted(record.authorities ?? null);
     snapshots?.startWatching();
+    void hiddenData.noteInUse();
     resetOomScore(record.pid, log);
   };
   const readiness = await openReadiness(config, deps);
@@ -104,9 +103,21 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
     ...host,
     receipts,
     readiness,
-    warnings: () => warningsOf(selector, [logPosition, wal, disk.disk], legacy),
+    warnings: () => warningsOf(selector, [hiddenData, logPosition, wal, disk.disk], legacy),
     installing: () => selector.installing,
     restoreProgress: () => staging.progress,
+  };
+}
+
+function diskPartsOf(config: NodeConfig, { clock, log }: RealHostDeps) {
+  const markerLocation = markerLocationOf(config);
+  const wal = new WalPlacement(config, markerLocation, clock);
+  return {
+    markerLocation,
+    wal,
+    memory: new LogPositionRecorder(config, { place: markerLocation, log }),
+    inspectDisk: diskInspector(config, markerLocation, wal),
+    hiddenData: new HiddenDataWatch(markerLocation, log),
   };
 }
 

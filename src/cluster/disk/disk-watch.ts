@@ -11,6 +11,7 @@ import { say } from '../../base/errors/say.ts';
 import type { Log } from '../../base/log/create-log.ts';
 import { throttledLogger } from '../../base/log/throttled-logger.ts';
 import { freeBytesIn } from '../../base/preflight/free-space.ts';
+import type { HiddenDataWatch } from './hidden-data.ts';
 
 const checkEveryMs = 3_000;
 /** Only a warning depends on the WAL's disk. */
@@ -19,12 +20,14 @@ const checksPerWalCheck = 5;
 /** Measures the free space on etcd's disks, and cleans up and syncs after a defragmentation. */
 export class DiskWatch {
   readonly #dataDir: string;
+  readonly #hiddenData: HiddenDataWatch;
   #freeBytes: number | null = null;
   #walWarning: string | null = null;
   #syncDatabase: (() => Promise<void>) | null = null;
 
-  constructor(dataDir: string) {
+  constructor(dataDir: string, hiddenData: HiddenDataWatch) {
     this.#dataDir = dataDir;
+    this.#hiddenData = hiddenData;
   }
 
   /** Null before the first check, and while the disk cannot be measured. */
@@ -55,6 +58,7 @@ export class DiskWatch {
     };
     let checks = 0;
     const check = async () => {
+      await this.#hiddenData.check();
       await this.#syncDatabase?.();
       try {
         for (const path of await removeLeftovers(clock.wallTime())) {

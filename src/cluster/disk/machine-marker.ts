@@ -35,6 +35,8 @@ const markerSchema = z.looseObject({
   walDisk: z
     .object({ dataDir: z.string(), mountPoint: z.string().nullable(), isApart: z.boolean() })
     .nullish(),
+  /** The mount point of a disk that was mounted over the data dir while etcd used it. */
+  hiddenBy: z.string().nullish(),
   /** The node's peer URL, because several nodes may share a machine. Null in older markers. */
   peerUrl: z.string().nullable().default(null),
   /** The backup store in use: its URL without secrets, and the ID in its own marker. */

@@ -2,7 +2,9 @@ import { readdir, stat } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import { ownerOfDenied, ownerRemedy } from '../../adapters/etcd/data-dir/ensure-data-dir.ts';
+import { hasMember } from '../../adapters/etcd/data-dir/member-layout.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import {
   isAtOrAbove,
   missingMount,
@@ -22,7 +24,7 @@ import {
 } from './machine-marker.ts';
 
 /** The fields of a marker that describe the data dir's disk. */
-type DiskMarker = Pick<MachineMarker, 'dataDir' | 'mountPoint' | 'isApart'>;
+type DiskMarker = Pick<MachineMarker, 'dataDir' | 'mountPoint' | 'isApart' | 'hiddenBy'>;
 
 export interface MissingDisk {
   readonly problem: string;
@@ -56,7 +58,7 @@ export async function findMissingStateDisk(
   env: MarkerLocation['env'],
 ): Promise<MissingDisk | null> {
   const hasFiles = (await readdir(stateDir).catch(() => [])).length > 0;
-  const markers = (await readAllMarkers(env)).filter(({ mark }) => mark.isApart || !hasFiles);
+  const markers = (await readAllMarkers(env)).filter(({ mark }) => mark.isApart || mark.hiddenBy || !hasFiles);
   return findMissingDiskByMarkers(stateDir, markers);
 }
 
@@ -81,6 +83,13 @@ export async function findMissingDiskByMarkers(
     };
   }
   for (const { mark: marker, path: markerPath } of markers) {
+    const { dataDir, hiddenBy } = marker;
+    const isCovered = hiddenBy && all.disks.includes(hiddenBy) && isAtOrAbove(dataDir, realPath);
+    if (isCovered && !(await hasMember(dataDir))) {
+      const hidden = hiddenData(dataDir, hiddenBy);
+      const discard = say`To continue without that data, run "rm ${shellQuote(markerPath)}" and ${{ action: 'restart' }}`;
+      return { ...hidden, remedy: `${hidden.remedy}. ${discard}` };
+    }
     const remedy =
       'mount the disk again. If it is permanently lost, mount an empty one, or run ' +
       `"rm ${shellQuote(markerPath)}" to continue without it`;
@@ -103,6 +112,15 @@ export async function findMissingDiskByMarkers(
     }
   }
   return null;
+}
+
+export function hiddenData(dataDir: string, mountPoint: string): MissingDisk {
+  return {
+    problem: `a mount at ${mountPoint} hides the data that etcd wrote to ${dataDir}`,
+    remedy:
+      `run "umount ${shellQuote(mountPoint)}". To move the data to that disk afterwards, see ` +
+      'docs/runbooks/a-disk-is-not-mounted.md',
+  };
 }
 
 async function areOnSameDevice(path: string, other: string): Promise<boolean> {

@@ -25,6 +25,7 @@ import { withDiskTimeout } from './disk-timeout.ts';
 import { DiskWatch } from './disk-watch.ts';
 import { disputeFile } from './dispute-file.ts';
 import { withDuplicateMember } from './duplicate-member.ts';
+import type { HiddenDataWatch } from './hidden-data.ts';
 import type { DiskHost } from './host.ts';
 import type { LogPositionRecorder } from './log-position-recorder.ts';
 import type { MarkerLocation } from './machine-marker.ts';
@@ -40,6 +41,7 @@ interface DiskHostDeps {
   readonly markerLocation: MarkerLocation;
   readonly memory: LogPositionRecorder;
   readonly wal: WalPlacement;
+  readonly hiddenData: HiddenDataWatch;
   readonly inspectDisk: () => Promise<HostCheck>;
 }
 
@@ -48,7 +50,7 @@ export function realDiskHost(config: NodeConfig, deps: DiskHostDeps) {
   const { dataDir, walDir, stateDir } = config;
   const { clock, log, markerLocation, memory: recorder } = deps;
   return {
-    disk: new DiskWatch(dataDir),
+    disk: new DiskWatch(dataDir, deps.hiddenData),
     dispute: disputeFile(stateDir),
     async ensureDirectories() {
       await ensureDataDir(dataDir);
@@ -84,8 +86,10 @@ export function realDiskHost(config: NodeConfig, deps: DiskHostDeps) {
 
 async function inspectHost(
   config: NodeConfig,
-  { inspectDisk, endpoints, chosen: selector }: DiskHostDeps,
+  { inspectDisk, hiddenData, endpoints, chosen: selector }: DiskHostDeps,
 ): Promise<HostCheck> {
+  const hidden = await hiddenData.check();
+  if (hidden !== null) return unknownDataResult({ kind: 'unknown', ...hidden });
   const hostCheck = await withDuplicateMember(await inspectDisk(), config, endpoints);
   const { version } = selector;
   if (version === null) return hostCheck;

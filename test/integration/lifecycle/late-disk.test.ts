@@ -56,11 +56,27 @@ describe.skipIf(process.getuid?.() !== 0)('a data directory on a separate disk',
     expect(node.e2dPid).toBe(e2dPid);
   });
 
+  test('S1: reports a mount that hides the data in use, and starts no etcd on it', async () => {
+    const from = node.log.length;
+    execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', node.dataDir]);
+    await node.hasLogged(/An operator is needed: a mount at \S+ hides the data/, 20_000, from);
+    expect((await node.run('status')).stderr).toContain(`umount ${node.dataDir}`);
+    for (const pid of node.etcdPids) process.kill(pid, 'SIGKILL');
+    await node.hasLogged(/cannot check that now: a mount/, 20_000, from);
+    await node.killBoth();
+    node.start();
+    await node.hasLogged(/A disk is missing/, 20_000, from);
+    expect(readdirSync(node.dataDir)).not.toContain('member');
+    unmount();
+    await expectServesAgain();
+  });
+
   test('S1: creates nothing in the empty mount point while the disk is not mounted', async () => {
     await node.killBoth();
     unmount();
+    const from = node.log.length;
     node.start();
-    await node.hasLogged(/A disk is missing/, 20_000);
+    await node.hasLogged(/A disk is missing/, 20_000, from);
     expect(readdirSync(node.dataDir)).toEqual([]);
     mount();
     await expectServesAgain();
