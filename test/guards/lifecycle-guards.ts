@@ -8,6 +8,19 @@ const caughtBy = (test: string) => ({ file: 'test/unit/machines/lifecycle/decide
 /** Guards in the choice between the five startup paths. */
 export const lifecycleGuards: readonly Guard[] = [
   {
+    id: 'S1-hidden-data',
+    rule: 'S1',
+    guard: 'a mount over the data in use is noticed',
+    prevents: 'A node whose data is only hidden acts as if its disk were lost.',
+    file: 'src/cluster/disk/hidden-data.ts',
+    find: 'return added.at(-1) ?? null;',
+    without: 'return null;',
+    caughtBy: {
+      file: 'test/unit/cluster/disk/hidden-data.test.ts',
+      test: 'S1: data is hidden only if a new mount shows another directory in its place',
+    },
+  },
+  {
     id: 'S7-declared-cluster',
     rule: 'S7',
     guard: 'no empty cluster is created with --cluster-exists',

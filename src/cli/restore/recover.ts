@@ -73,11 +73,7 @@ export async function run(invocation: Invocation): Promise<number> {
       ? await checkOtherRecoveries({ lineage, report }, invocation, session)
       : runUnclaimed;
     if (isOn('dry-run', invocation)) return 0;
-    await confirmLineage(
-      lineage,
-      withSource(snapshotId ?? 'this-node', invocation),
-      session,
-    );
+    await confirmLineage(lineage, withSource(snapshotId ?? 'this-node', invocation), session);
     const recover = () => executeRestore({ order, leftBehind: chosen.lost }, invocation, session);
     await runRecovery(recover).catch((error) => {
       if (!(error instanceof E2dError) || error.restorePoints.length === 0) throw error;

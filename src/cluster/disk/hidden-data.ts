@@ -5,6 +5,8 @@ import type { Log } from '../../base/log/create-log.ts';
 import { type MarkerLocation, readMachineMarker, writeMachineMarker } from './machine-marker.ts';
 import { hiddenData, type MissingDisk } from './missing-disk.ts';
 
+type MountReader = () => Promise<{ readonly disks: readonly string[] }>;
+
 interface UsedDirectory {
   readonly realPath: string;
   readonly id: string;
@@ -19,12 +21,18 @@ interface UsedDirectory {
 export class HiddenDataWatch {
   readonly #location: MarkerLocation;
   readonly #log: Pick<Log, 'warn' | 'error'>;
+  readonly #read: MountReader;
   #used: UsedDirectory | null = null;
   #hiddenBy: string | null = null;
 
-  constructor(location: MarkerLocation, log: Pick<Log, 'warn' | 'error'>) {
+  constructor(
+    location: MarkerLocation,
+    log: Pick<Log, 'warn' | 'error'>,
+    read: MountReader = readMounts,
+  ) {
     this.#location = location;
     this.#log = log;
+    this.#read = read;
   }
 
   /** Remembers the directory of a launched or adopted etcd. Never rejects. */
@@ -32,14 +40,14 @@ export class HiddenDataWatch {
     // An etcd that is adopted again still uses the hidden directory.
     if ((await this.check()) !== null) return;
     const realPath = await realPathOf(this.#location.dataDir);
-    const [id, mounts] = [await idOf(realPath), await mountsOver(realPath)];
+    const [id, mounts] = [await idOf(realPath), await mountsOver(realPath, this.#read)];
     this.#used = id === null || mounts === null ? null : { realPath, id, mounts };
     await this.#record();
   }
 
   /** Returns null unless the directory is hidden now. Never rejects. */
   async check(): Promise<MissingDisk | null> {
-    const hiddenBy = this.#used && (await findHidingMount(this.#used));
+    const hiddenBy = this.#used && (await findHidingMount(this.#used, this.#read));
     if (hiddenBy !== this.#hiddenBy) {
       this.#hiddenBy = hiddenBy;
       await this.#record();
@@ -72,9 +80,12 @@ export class HiddenDataWatch {
 }
 
 /** A directory that was deleted, unmounted or replaced has no additional mount over it. */
-async function findHidingMount({ realPath, id, mounts }: UsedDirectory): Promise<string | null> {
+async function findHidingMount(
+  { realPath, id, mounts }: UsedDirectory,
+  read: MountReader,
+): Promise<string | null> {
   if ((await idOf(realPath)) === id) return null;
-  const added = (await mountsOver(realPath)) ?? [];
+  const added = (await mountsOver(realPath, read)) ?? [];
   for (const point of mounts) {
     if (!added.includes(point)) return null;
     added.splice(added.indexOf(point), 1);
@@ -82,8 +93,8 @@ async function findHidingMount({ realPath, id, mounts }: UsedDirectory): Promise
   return added.at(-1) ?? null;
 }
 
-async function mountsOver(path: string): Promise<string[] | null> {
-  const mounts = await readMounts().catch(() => null);
+async function mountsOver(path: string, read: MountReader): Promise<string[] | null> {
+  const mounts = await read().catch(() => null);
   return mounts?.disks.filter((point) => isAtOrAbove(point, path)) ?? null;
 }
 

@@ -58,7 +58,9 @@ export async function findMissingStateDisk(
   env: MarkerLocation['env'],
 ): Promise<MissingDisk | null> {
   const hasFiles = (await readdir(stateDir).catch(() => [])).length > 0;
-  const markers = (await readAllMarkers(env)).filter(({ mark }) => mark.isApart || mark.hiddenBy || !hasFiles);
+  const markers = (await readAllMarkers(env)).filter(
+    ({ mark }) => mark.isApart || mark.hiddenBy || !hasFiles,
+  );
   return findMissingDiskByMarkers(stateDir, markers);
 }
 

@@ -99,5 +99,5 @@ function rivalError(rival: Claimant, { commandIgnoring }: SoleRecoveryOptions): 
     say`Nothing was changed. ${runOn([rival.name], 'status')} to see its progress. ` +
       'Only if that recovery has failed, or its node is permanently lost, run ' +
       `"${commandIgnoring(rival.name)}".`,
-  )
+  );
 }

@@ -60,8 +60,8 @@ describe.skipIf(process.getuid?.() !== 0)('a data directory on a separate disk',
     const from = node.log.length;
     execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', node.dataDir]);
     await node.hasLogged(/An operator is needed: a mount at \S+ hides the data/, 20_000, from);
-    expect((await node.run('status')).stderr).toContain(`umount ${node.dataDir}`);
-    for (const pid of node.etcdPids) process.kill(pid, 'SIGKILL');
+    expect((await node.runWithMarkers('status')).stderr).toContain(`umount ${node.dataDir}`);
+    await node.killEtcd();
     await node.hasLogged(/cannot check that now: a mount/, 20_000, from);
     await node.killBoth();
     node.start();

@@ -149,7 +149,10 @@ describe('S28: the remedy that status prints ends the wait', () => {
     const [, reset] = await awaitRemedies(node, 'awaitingOperator');
     await node.stop();
     await runRemedy(node, reset);
-    node.start();
+    node.start('--cluster-exists');
+    await awaitRemedies(node, 'awaitingOperator', /--cluster-exists/);
+    await node.stop();
+    node.start('--cluster-exists=false');
     await waitUntilSettled(cluster);
     expect(await node.gateway.list('/after')).toEqual([]);
   });
