@@ -67,7 +67,7 @@ export class HiddenDataWatch {
     return this.#hiddenBy === null ? null : hiddenData(this.#location.dataDir, this.#hiddenBy);
   }
 
-  /** The marker tells the next e2d, and commands that no longer find the control socket. */
+  /** The marker tells the next e2d, and commands that find no control socket. */
   async #record(): Promise<void> {
     try {
       const recorded = (await readMachineMarker(this.#location))?.hiddenBy ?? null;

@@ -116,12 +116,13 @@ export async function findMissingDiskByMarkers(
   return null;
 }
 
+/** A running e2d recreates its control socket on the new mount, which keeps that mount busy. */
 export function hiddenData(dataDir: string, mountPoint: string): MissingDisk {
   return {
     problem: `a mount at ${mountPoint} hides the data that etcd wrote to ${dataDir}`,
     remedy:
-      `run "umount ${shellQuote(mountPoint)}". To move the data to that disk afterwards, see ` +
-      'docs/runbooks/a-disk-is-not-mounted.md',
+      say`run "umount --lazy ${shellQuote(mountPoint)}", and then ${{ action: 'restart' }}. ` +
+      'To move the data to that disk afterwards, see docs/runbooks/a-disk-is-not-mounted.md',
   };
 }
 

@@ -367,7 +367,7 @@ describe('e2d recover', () => {
   test('S15: is refused while another node recovers, unless that node is named', async () => {
     node.status = quorumLostStatus();
     node.after = [restored];
-    const args = ['recover', '--yes', '--lineage=l-1', await createStore()];
+    const args = ['recover', '--yes', '--lineage=l-1', '--timeout=20s', await createStore()];
     const claims = join(directory, 'store/e2d.recovery/l-1');
     const rival = { name: 'm2', clientUrl: 'http://m2:2379', startedAt: '2026-11-21T10:00:00Z' };
     await mkdir(join(claims, '00000001'), { recursive: true });
@@ -375,7 +375,8 @@ describe('e2d recover', () => {
     const override = expect.stringContaining('--ignore-recovery-on m2');
     expect(await e2d(...args)).toMatchObject({ exit: 1, err: override });
     expect(node.orders).toEqual([]);
-    expect(await e2d(...args, '--ignore-recovery-on=m2')).toMatchObject({ exit: 0 });
+    const { exit, err } = await e2d(...args, '--ignore-recovery-on=m2');
+    expect(exit, err).toBe(0);
     expect(await readdir(join(claims, '00000002'))).toEqual(['claim.json', 'finished.json']);
   });
 

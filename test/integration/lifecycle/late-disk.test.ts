@@ -60,7 +60,9 @@ describe.skipIf(process.getuid?.() !== 0)('a data directory on a separate disk',
     const from = node.log.length;
     execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', node.dataDir]);
     await node.hasLogged(/An operator is needed: a mount at \S+ hides the data/, 20_000, from);
-    expect((await node.runWithMarkers('status')).stderr).toContain(`umount ${node.dataDir}`);
+    // The answer comes from the marker until e2d has recreated its control socket.
+    const { stdout, stderr } = await node.runWithMarkers('status', '--timeout', '20s');
+    expect(stdout + stderr).toContain(`umount --lazy ${node.dataDir}`);
     await node.killEtcd();
     await node.hasLogged(/cannot check that now: a mount/, 20_000, from);
     await node.killBoth();
