@@ -1,5 +1,6 @@
 import type { NodeContext } from '../context.ts';
 import { message } from '../messages.ts';
+import { blocker, type Finding } from '../preflight/finding.ts';
 import { backoffMs } from '../runtime/backoff.ts';
 import type { ChangeOutcome } from './effects.ts';
 
@@ -22,6 +23,15 @@ export function changeIsRefused(_: unknown, outcome: ChangeOutcome): boolean {
 export function changeIsCapped(_: unknown, outcome: ChangeOutcome): boolean {
   if ('isPaused' in outcome) return false;
   return outcome.kind === 'refused' && outcome.refusal.rule === 'S14';
+}
+
+/** Returns why a requested removal waits and what to do, if that may need an operator (S28). */
+export function departureBlocker(outcome: ChangeOutcome | null): Finding | null {
+  if (outcome?.kind !== 'refused') return null;
+  const { rule, sentence, command } = outcome.refusal;
+  const cause = `The removal waits (${rule}): ${sentence}.`;
+  if (rule === 'S27') return blocker(cause, 'Correct that.');
+  return rule === 'S25' && command ? blocker(cause, command) : null;
 }
 
 /** Counts the outcome for the requesting chart, and passes it on to the other charts. */

@@ -11,6 +11,7 @@ import {
   usualLagEntries,
   votersOf,
 } from '../quorum.ts';
+import { advise, takeAction } from '../remedy.ts';
 import type { Refusal } from '../rules.ts';
 import type { ClusterEvidence } from './evidence.ts';
 import { followsLeader, servingVoters } from './liveness.ts';
@@ -243,21 +244,35 @@ export function refuseDeparture(member: Member, evidence: ClusterEvidence): Refu
   if (!isLocked) {
     return refused('the membership lock cannot be taken while the database is full');
   }
-  const stopped = servingVoters(evidence).includes(member) && stoppedVoter(member, evidence);
-  if (!stopped) return null;
-  return refused(
-    `${memberName(member)} stays for now, because ${memberName(stopped)} does not answer and ` +
-      'does not follow the leader',
-  );
+  return servingVoters(evidence).includes(member) ? refuseUnseenVoter(member, evidence) : null;
 }
 
-/** Gossip shows a dead node as healthy for a few seconds, but the leader knows better. */
-function stoppedVoter(
+/**
+ * Gossip shows a dead node as healthy for a few seconds. Each remaining voter must therefore report
+ * its progress itself, or through the leader (S1).
+ */
+function refuseUnseenVoter(
   leaving: Member,
   { members, statuses, raft }: ClusterEvidence,
-): Member | undefined {
-  if (raft === null) return undefined;
-  return votersOf(members).find(
-    ({ id }) => id !== leaving.id && !statuses[id] && !followsLeader(id, raft),
+): Refusal | null {
+  const follows = (id: MemberId) => raft !== null && followsLeader(id, raft);
+  const unseen = votersOf(members).find(
+    ({ id }) => id !== leaving.id && !statuses[id] && !follows(id),
   );
+  if (unseen === undefined) return null;
+  const name = memberName(unseen);
+  const [cause, alternative] =
+    raft === null
+      ? ['the leader reports no Raft progress', ", or unblock the leader's HTTP endpoints"]
+      : ['does not follow the leader', ''];
+  return {
+    rule: 'S25',
+    sentence: `${memberName(leaving)} stays for now, because ${name} does not answer and ${cause}`,
+    ...advise(
+      takeAction(
+        'repair-network',
+        `Make sure that ${name} runs and that its client port is reachable${alternative}.`,
+      ),
+    ),
+  };
 }

@@ -19,6 +19,19 @@ export const sizeGuards: readonly Guard[] = [
     caughtBy: caughtBy('is none while the cluster does not exceed its desired size'),
   },
   {
+    id: 'S25-progress-is-seen',
+    rule: 'S25',
+    guard: 'a healthy member leaves only if the progress of all other voters is known',
+    prevents: 'A healthy member is removed just after another one has failed.',
+    file,
+    find: 'raft !== null && followsLeader(id, raft)',
+    without: 'raft === null || followsLeader(id, raft)',
+    caughtBy: {
+      file: 'test/unit/cluster/membership/change-membership.test.ts',
+      test: 'S25: a healthy member stays while the progress of another one is unknown',
+    },
+  },
+  {
     id: 'S22-size-of-the-cluster',
     rule: 'S22',
     guard: 'a new node joins only a cluster that has had its configured size',

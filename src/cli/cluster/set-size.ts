@@ -24,6 +24,7 @@ import { isOn } from '../own-flags.ts';
 import { callerOf } from './caller.ts';
 import type { Bounds, ClusterCall, QuorumConnection } from './cluster-session.ts';
 import { describeActiveRequests } from './describe-request.ts';
+import { withRefusedRemoval } from './refused-removal.ts';
 import { type Progress, waitForCluster } from './wait.ts';
 
 /** The names of the members that must stay. Undefined if e2d chooses. */
@@ -129,7 +130,13 @@ async function readSizeProgress(
     return { isDone: true, message };
   }
   const report = await askAgain();
-  return { isDone: false, message, report, noSpare: report && missingNode(found, report) };
+  const progress = {
+    isDone: false,
+    message,
+    report,
+    noSpare: report && missingNode(found, report),
+  };
+  return members.length > size ? withRefusedRemoval(progress, everywhere, bounds) : progress;
 }
 
 function missingNode(

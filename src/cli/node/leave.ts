@@ -14,6 +14,7 @@ import {
 } from '../../cluster/membership/departure.ts';
 import { callerOf } from '../cluster/caller.ts';
 import { type ClusterCall, inCluster } from '../cluster/cluster-session.ts';
+import { withRefusedRemoval } from '../cluster/refused-removal.ts';
 import { unmanagedMember, waitForCluster } from '../cluster/wait.ts';
 import type { Invocation } from '../command.ts';
 import { countOf } from '../output/amounts.ts';
@@ -104,7 +105,9 @@ function waitForRemoval(plan: CheckedDeparture, call: ClusterCall): Promise<void
       if (await followDeparture(plan, reachedCluster(call))) return { isDone: true };
       // During a corruption alarm, the removal depends on this command, so it must keep running.
       const report = disarms ? null : await call.known.askAgain();
-      return { isDone: false, report, missing: unmanagedMember(report, name) };
+      const own = { isDone: false, report, missing: unmanagedMember(report, name) };
+      const progress = await withRefusedRemoval(own, call.known.everywhere, call.bounds);
+      return disarms ? { ...progress, missing: null } : progress;
     },
     interrupted: disarms
       ? {

@@ -81,11 +81,7 @@ export function replaceMember(
 }
 
 async function applyChange(change: MembershipChange, work: LockedWork): Promise<ChangeOutcome> {
-  const isDeparture = change.kind === 'remove' && change.ground.kind === 'ordered';
-  const { leader, ...observed } = await observe(work, {
-    asksRaft: assumesMemberIsDead(change),
-    departingId: isDeparture ? change.memberId : null,
-  });
+  const { leader, ...observed } = await observe(work, observeOptionsFor(change));
   const evidence = {
     ...observed.evidence,
     ...(await checkTermination(change, observed.evidence, work)),
@@ -137,7 +133,7 @@ function withKnownCause(
  * Returns true if the change would be wrong for a live member, so the leader must confirm that it
  * is dead. A stale learner, or a member that was asked to leave, is removed even if it is alive.
  */
-export function assumesMemberIsDead(change: MembershipChange): boolean {
+function assumesMemberIsDead(change: MembershipChange): boolean {
   if (change.kind === 'move') return change.isUnheard;
   return change.kind === 'remove' && !['staleLearner', 'ordered'].includes(change.ground.kind);
 }
@@ -188,6 +184,14 @@ interface ObserveOptions {
   readonly asksRaft: boolean;
   /** S25: before this member leaves, the leader is asked about other voters that do not answer. */
   readonly departingId?: MemberId | null;
+}
+
+export function observeOptionsFor(change: MembershipChange): ObserveOptions {
+  const isDeparture = change.kind === 'remove' && change.ground.kind === 'ordered';
+  return {
+    asksRaft: assumesMemberIsDead(change),
+    departingId: isDeparture ? change.memberId : null,
+  };
 }
 
 /** Observes the current cluster. The member list is read first, to know which members to query. */

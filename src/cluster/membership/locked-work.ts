@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import type { NodeDisk } from '../../../machines/defrag/disk-space.ts';
 import type { Peer } from '../../../machines/facts.ts';
+import { departureBlocker } from '../../../machines/membership/change-results.ts';
 import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import type { MembershipPolicy } from '../../../machines/membership/evidence.ts';
 import type { NodeZone } from '../../../machines/membership/zones.ts';
@@ -110,7 +111,7 @@ export async function underLock(
   const locked = { deps, lock: acquired.lock, bounds };
   const outcome = await whileHeld(locked, { limit, requestedAtMs }, work).catch(failed);
   // If the release fails, the lock expires within seconds.
-  await releaseLock(deps.endpoint, locked.lock).catch(() => undefined);
+  await releaseLock(deps.endpoint, locked.lock, departureBlocker(outcome)).catch(() => undefined);
   return outcome;
 }
 

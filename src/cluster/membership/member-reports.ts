@@ -1,6 +1,8 @@
 import type { NodeContext } from '../../../machines/context.ts';
 import type { Member } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import { departureBlocker } from '../../../machines/membership/change-results.ts';
+import { leftOnRequest } from '../../../machines/membership/size.ts';
 import { zoneOf } from '../../../machines/membership/zones.ts';
 import { isListedAt, leaderStatus } from '../../../machines/quorum.ts';
 import type { MemberReport } from '../../../machines/status-report.ts';
@@ -48,15 +50,16 @@ export function namesOf(members: readonly Pick<MemberReport, 'name' | 'peerUrl'>
   return joinWithAnd(members.map(({ name, peerUrl }) => name || peerUrl));
 }
 
-/** S27: says why a member that is to be replaced still has not left. */
-export function refusedReplacementWarning({
+/** Says why a member that was asked to leave is still there. */
+export function refusedDepartureWarning({
   lastChange,
   identity,
   observation,
 }: NodeContext): string | null {
-  if (lastChange?.kind !== 'refused' || lastChange.refusal.rule !== 'S27') return null;
-  const isIn = (members: readonly { readonly id: string }[] = []) =>
-    members.some(({ id }) => id === lastChange.memberId);
-  if (!isIn(identity.leaving) || !isIn(observation?.members)) return null;
-  return `${lastChange.refusal.sentence}. The replacement waits until that is fixed (S27)`;
+  const found = departureBlocker(lastChange);
+  if (found === null || lastChange?.kind !== 'refused') return null;
+  const { members = [] } = observation ?? {};
+  const member = members.find(({ id }) => id === lastChange.memberId);
+  if (member === undefined || !leftOnRequest(member, identity, members.length)) return null;
+  return `${found.cause} ${found.remedy}`.replace(/\.$/, '');
 }

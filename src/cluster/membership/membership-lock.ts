@@ -2,6 +2,7 @@ import { z } from 'zod';
 import type { ClusterDesiredState } from '../../../machines/desired-state.ts';
 import type { MemberId } from '../../../machines/facts.ts';
 import type { Pause } from '../../../machines/pause-facts.ts';
+import type { Finding } from '../../../machines/preflight/finding.ts';
 import type {
   CallOptions,
   Condition,
@@ -20,6 +21,7 @@ import {
   clusterRecordKey,
   lockKey,
   pauseKey,
+  refusalKey,
   removalsPrefix,
 } from '../../adapters/etcd/e2d-keys/keys.ts';
 import { parsePause } from '../../adapters/etcd/e2d-keys/pause.ts';
@@ -217,8 +219,13 @@ export async function writeUnderLock(
 /**
  * Clears the change record and releases the lock, even if the work was aborted. If this fails, the
  * lock expires with its lease, and the record remains as a trace of unfinished work.
+ * `refusal` is for commands that wait on other nodes, and stays until the next release.
  */
-export async function releaseLock(endpoint: EtcdEndpoint, lock: MembershipLock): Promise<void> {
+export async function releaseLock(
+  endpoint: EtcdEndpoint,
+  lock: MembershipLock,
+  refusal: Finding | null = null,
+): Promise<void> {
   if (lock.leaseId === null) return;
   // A write can take this long on a slow disk. No other node could make a change meanwhile anyway.
   const options = { timeoutMs: 5_000 };
@@ -226,6 +233,9 @@ export async function releaseLock(endpoint: EtcdEndpoint, lock: MembershipLock):
     {
       conditions: [{ key: lockKey, leaseId: lock.leaseId }],
       success: [
+        refusal === null
+          ? { kind: 'delete', key: refusalKey }
+          : { kind: 'put', key: refusalKey, value: JSON.stringify(refusal) },
         { kind: 'delete', key: changeKey },
         { kind: 'delete', key: lockKey },
       ],

@@ -73,7 +73,7 @@ import { fallbackWarnings } from '../../cluster/local-member/fallback-warnings.t
 import {
   memberReports,
   namesOf,
-  refusedReplacementWarning,
+  refusedDepartureWarning,
 } from '../../cluster/membership/member-reports.ts';
 import type { GossipSearch } from '../../cluster/shared/gossip.ts';
 import { tlsMigrationBlocker, tlsProgress } from '../../cluster/tls-migration/report.ts';
@@ -597,7 +597,7 @@ function urgentWarnings({ context }: NodeSnapshot, inputs: StatusInputs): readon
     ...warningsOfKind('backup-store', [storeWarning(context)]),
     ...warningsOfKind('tls-migration', [tlsMigrationBlocker(context)]),
     ...warningsOfKind('backup-store', [controlWarning(context)]),
-    ...warningsOfKind('membership', [refusedReplacementWarning(context)]),
+    ...warningsOfKind('membership', [refusedDepartureWarning(context)]),
     ...warningsOfKind('database', usage),
     ...warningsOfKind('disk', skippedDefragmentations(context)),
     ...warningsOfKind('disk', lowDiskWarnings(context, inputs.diskFreeBytes ?? null)),

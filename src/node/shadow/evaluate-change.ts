@@ -5,7 +5,7 @@ import { refuseChange } from '../../../machines/membership/refuse-change.ts';
 import type { Refusal } from '../../../machines/rules.ts';
 import { plainErrorOf } from '../../adapters/etcd/client/etcd-error.ts';
 import { firstWithQuorum } from '../../adapters/etcd/client/require-quorum.ts';
-import { assumesMemberIsDead, observe } from '../../cluster/membership/change-membership.ts';
+import { observe, observeOptionsFor } from '../../cluster/membership/change-membership.ts';
 import { leaderTimeoutMs, stepOptionsOf } from '../../cluster/membership/locked-work.ts';
 import { type NodeResources, peersOf } from '../../cluster/shared/resources.ts';
 import type { ReadOnlyHost } from '../host.ts';
@@ -54,7 +54,7 @@ export async function evaluateChange(
     const peers = () => peersOf(resources);
     const deps = { endpoint, endpoints, peers, requiredSize, policy, nodeName, clock, signal };
     const changeContext = { deps, lock: unlocked, bounds: stepOptionsOf(deps) };
-    const { evidence } = await observe(changeContext, { asksRaft: assumesMemberIsDead(change) });
+    const { evidence } = await observe(changeContext, observeOptionsFor(change));
     const refusal = refuseChange(change, evidence, policy);
     if (refusal === null) return { kind: 'allowed' };
     const { raft, statuses } = evidence;

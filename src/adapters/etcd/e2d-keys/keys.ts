@@ -10,6 +10,8 @@ export const controlKey = '/_e2d/control';
 export const installedKey = '/_e2d/installed';
 export const lockKey = '/_e2d/membership/lock';
 export const changeKey = '/_e2d/membership/change';
+/** Why the last holder of the lock refused a removal that an operator requested. */
+export const refusalKey = '/_e2d/membership/refusal';
 /** Written after a leaving member has transferred leadership, so that every node notices it. */
 export const handOverKey = '/_e2d/membership/handover';
 /** An operator's request that e2d changes nothing in the cluster. It expires with its lease. */
@@ -20,6 +22,8 @@ export const defragmentationPrefix = '/_e2d/defragmentation/';
 export const snapshotMarkerKey = '/_e2d/snapshot';
 /** The plan for a restore of the running cluster that an operator requested. */
 export const restoreRequestKey = '/_e2d/restore';
+/** The prefix under which each node reports the end of the data that a rollback moved aside. */
+export const discardedPrefix = '/_e2d/discarded/';
 /** The prefix of all e2d keys, including those of the original e2d. */
 export const volatilePrefix = '/_e2d';
 export const removalsPrefix = '/_e2d/membership/removals/';

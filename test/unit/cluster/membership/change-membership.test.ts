@@ -4,17 +4,20 @@ import type { MemberList, RaftProgress } from '../../../../machines/facts.ts';
 import type { MembershipChange } from '../../../../machines/membership/evidence.ts';
 import type { EtcdEndpoint, Operation } from '../../../../src/adapters/etcd/client/endpoint.ts';
 import { EtcdError, type EtcdErrorCode } from '../../../../src/adapters/etcd/client/etcd-error.ts';
-import { lockKey, removalKey } from '../../../../src/adapters/etcd/e2d-keys/keys.ts';
+import { lockKey, refusalKey, removalKey } from '../../../../src/adapters/etcd/e2d-keys/keys.ts';
+import { withRefusedRemoval } from '../../../../src/cli/cluster/refused-removal.ts';
 import {
   changeMembership,
   replaceMember,
 } from '../../../../src/cluster/membership/change-membership.ts';
 import type { MembershipDeps } from '../../../../src/cluster/membership/locked-work.ts';
+import { refusedDepartureWarning } from '../../../../src/cluster/membership/member-reports.ts';
 import { lockedWorkLimitMs } from '../../../../src/cluster/membership/membership-lock.ts';
 import { createEffects } from '../../../../src/node/effects.ts';
 import {
   clientUrlOf,
   evidence,
+  identity,
   member,
   peer,
   peerUrlOf,
@@ -23,6 +26,7 @@ import {
   removalOfGone,
   status,
 } from '../../../support/builders.ts';
+import { observed, settledVoter } from '../../../support/chart-run.ts';
 import { scriptedEndpoint, scriptedPool } from '../../adapters/etcd/scripted-endpoint.ts';
 import { nodeOn } from '../../node/scripted-host.ts';
 
@@ -235,6 +239,41 @@ describe('a membership change', () => {
       refusal: { rule: 'S25', sentence: expect.stringContaining('does not follow the leader') },
     });
     expect(asked).toEqual([]);
+  });
+
+  test('S25: a healthy member stays while the progress of another one is unknown', async () => {
+    const size = { requiredSize: 3, wantedSize: 1 };
+    const { deps, asked, writes } = cluster({ size, progress: null });
+    const peers = () =>
+      ['b', 'c'].map((name) => peer(name, { status: 'running', data: 'readable' }));
+    const change = { kind: 'remove', memberId: 'mb', ground: { kind: 'ordered' } } as const;
+    const lastChange = await changeMembership(change, { ...deps, peers });
+    expect(lastChange).toMatchObject({ kind: 'refused', refusal: { rule: 'S25' } });
+    expect(asked).toEqual([]);
+
+    // Status on this node says why, for as long as the request stands.
+    const warning = (desired: ClusterDesiredState) => {
+      const { context } = settledVoter().send(observed(0, { ...three, statuses: {} }));
+      return refusedDepartureWarning({ ...context, lastChange, identity: identity('a', desired) });
+    };
+    expect(warning(size)).toContain('no Raft progress');
+    expect(warning({ requiredSize: 3 })).toBeNull();
+
+    // So does a command that waits on another node.
+    const written = writes.find(({ key }) => key === refusalKey);
+    const value = written?.kind === 'put' ? String(written.value) : '';
+    const waitFor = (requestRevision: string) => {
+      const get = async (key: string) => {
+        const modRevision = key === refusalKey ? '9' : requestRevision;
+        return { key, value, modRevision, createRevision: '1' };
+      };
+      return withRefusedRemoval({ isDone: false }, [scriptedEndpoint('b', { get })], {});
+    };
+    expect(await waitFor('8')).toMatchObject({
+      message: expect.stringContaining('no Raft progress'),
+      missing: { remedy: expect.stringContaining('client port') },
+    });
+    expect(await waitFor('10')).toEqual({ isDone: false });
   });
 
   describe('that removes a healthy member for a replacement', () => {
