@@ -40,6 +40,7 @@ export const memberContext = defineContext({
     crashes: undefined,
     outdatedFlags: null,
     startedWith: noSettingsHash,
+    probedVersion: undefined,
     refusedSettings: null,
     settingsBlocker: null,
     fallback: null,

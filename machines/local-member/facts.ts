@@ -30,6 +30,8 @@ export interface MemberFacts {
   readonly outdatedFlags: string | null;
   /** The hash of the cluster-wide settings that etcd was last started with. */
   readonly startedWith: string;
+  /** The version that etcd reported last. It is kept while etcd is down. */
+  readonly probedVersion: string | undefined;
   /** The hash of the cluster-wide settings that etcd failed to start with, or null. */
   readonly refusedSettings: string | null;
   /** The preflight blocker that made this node refuse settings. Null if none did. */

@@ -65,7 +65,8 @@ export function recordProbe(context: MemberContext, rawProbe: OwnProbe): MemberU
   const probe = withoutForeignAnswers(context, rawProbe);
   const serves = probe.linearizable === 'ok';
   const failedStarts = serves ? 0 : context.failedStarts;
-  return { probe, failedStarts };
+  const probedVersion = ownStatus({ probe })?.version ?? context.probedVersion;
+  return { probe, failedStarts, probedVersion };
 }
 
 /**

@@ -8,6 +8,7 @@ const settingsView = [
   'data',
   'order',
   'etcdVersion',
+  'probedVersion',
   'hasServed',
   'startedWith',
   'refusedSettings',
@@ -24,6 +25,8 @@ export const restartContext = defineContext({
     securedSettings: null as string | null,
     /** The number of consecutive failed attempts to take that snapshot. */
     failedSnapshots: 0,
+    /** Identifies the request for which the current step began. */
+    stepRequest: undefined as string | undefined,
   },
   reads: [...settingsView, 'certificates', 'pid'],
 });

@@ -36,8 +36,7 @@ function ownBlocker(context: SettingsView): string | null {
   if (settingsBlocker?.mark === refusedSettings && refusesSettings(context)) {
     return `was not restarted: ${settingsBlocker.cause}`;
   }
-  // A download for an earlier request can fail late. While etcd restarts, its version is unknown,
-  // so the binary only seems to be missing.
+  // While etcd restarts, its version is unknown, so the binary only seems to be missing.
   if (fault?.work !== 'order' || turn !== null || !etcdIsMissing(context)) return null;
   const isTransient = fault.code === 'E2D_ETCD_NOT_FOUND' && deniedRestarts < downloadAttempts;
   return isTransient ? null : `was not restarted: ${fault.message}`;
@@ -78,12 +77,17 @@ export function isDowngradeRequested({ identity }: Pick<NodeContext, 'identity'>
 
 /** An earlier version may only start under the restart lock, after the data is downgraded (S23). */
 function waitsForDowngrade(context: SettingsView): boolean {
-  const { etcdVersion, restart } = context;
-  const { turn } = restart;
-  if (!isDowngradeRequested(context) || minorOf(etcdVersion) === requestedMinor(context))
-    return false;
+  const { turn } = context.restart;
+  if (!isDowngradeRequested(context) || hasRequestedMinor(context)) return false;
   const isDowngraded = context.loweredSettings === requestedSettingsHash(context);
   return !isDowngraded || turn === null || turn.leaseId === null || !turn.isUsed;
+}
+
+/** `etcdVersion` alone is not enough: the data may have been upgraded since it was found. */
+function hasRequestedMinor(context: SettingsView): boolean {
+  const { etcdVersion, probedVersion = etcdVersion, data } = context;
+  const versions = data.kind === 'readable' ? [etcdVersion, probedVersion] : [etcdVersion];
+  return versions.every((version) => minorOf(version) === requestedMinor(context));
 }
 
 /** Returns the requested minor version, such as `3.5`, or an empty string. */

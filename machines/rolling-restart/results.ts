@@ -4,7 +4,7 @@ import type { RestartContext, RestartUpdate } from './context.ts';
 import { restartIsDue } from './decisions.ts';
 import type { RestartLockOutcome } from './effects.ts';
 import type { RestartError, RestartState } from './facts.ts';
-import { requestedSettingsHash } from './progress.ts';
+import { requestedSettingsHash, versionToCopyFor } from './progress.ts';
 
 function withRestart({ restart }: RestartContext, changes: Partial<RestartState>): RestartUpdate {
   return { restart: { ...restart, ...changes } };
@@ -18,7 +18,13 @@ export function becomeIdle(context: RestartContext): RestartUpdate {
 }
 
 export function becomeBusy(context: RestartContext): RestartUpdate {
-  return withRestart(context, { isUnderWay: true });
+  return { ...withRestart(context, { isUnderWay: true }), stepRequest: currentRequest(context) };
+}
+
+/** The edition tells a repeated request, which may have another checksum, from the first one. */
+function currentRequest(context: RestartContext): string {
+  const { edition } = context.identity;
+  return [edition, requestedSettingsHash(context), versionToCopyFor(context)].join();
 }
 
 /** Records the answer to a request for the restart lock. */
@@ -93,6 +99,9 @@ export function recordRestartError(context: RestartContext, fault: RestartError)
   });
 }
 
+/** A download can outlast its request, and its failure then says nothing about the next one. */
 export function recordVersionError(context: RestartContext, fault: ErrorInfo): RestartUpdate {
+  const { stepRequest } = context;
+  if (stepRequest !== undefined && stepRequest !== currentRequest(context)) return {};
   return recordRestartError(context, { ...fault, work: 'order' });
 }

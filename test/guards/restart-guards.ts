@@ -101,6 +101,19 @@ export const restartGuards: readonly Guard[] = [
     },
   },
   {
+    id: 'S23-version-that-ran',
+    rule: 'S23',
+    guard: 'a member counts as downgraded only if its etcd last reported the earlier version',
+    prevents: 'An older etcd is asked for before the data is downgraded.',
+    file: 'machines/rolling-restart/progress.ts',
+    find: '[etcdVersion, probedVersion]',
+    without: '[etcdVersion]',
+    caughtBy: {
+      file: 'test/unit/machines/rolling-restart/downgrade.test.ts',
+      test: 'S23: a restart for new CAs keeps the version, even if e2d started with the older',
+    },
+  },
+  {
     id: 'S23-data-first',
     rule: 'S23',
     guard: 'etcd is stopped for a downgrade only after it has converted its data',

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { ClusterDesiredState } from '../../../../machines/desired-state.ts';
 import { settingsHash } from '../../../../machines/rolling-restart/next-settings.ts';
-import { member, peer, settings, statuses } from '../../../support/builders.ts';
-import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
+import { identity, member, peer, settings, statuses } from '../../../support/builders.ts';
+import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
 
 const before = { flags: {}, version: '3.6.14' };
 const wanted = { flags: {}, version: '3.5.30' };
@@ -11,14 +11,14 @@ const desired: Partial<ClusterDesiredState> = { settings: before, wantedSettings
 /**
  * The leader of three, and the last member still on the newer version after a downgrade request.
  */
-function lastToDowngrade(): ChartRun {
+function lastToDowngrade(voter = settledVoter(settings('a')), others = wanted): ChartRun {
   const size = { lineage: 'l1', requiredSize: 3, ...desired };
-  const announced = { settingsMark: settingsHash(wanted, null), etcdFetched: wanted.version };
+  const announced = { settingsMark: settingsHash(others, null), etcdFetched: wanted.version };
   const peers = ['b', 'c'].map((name) =>
     peer(name, { status: 'running', data: 'readable', clusterId: 'c1', ...announced }),
   );
   const members = ['a', 'b', 'c'].map((name) => member(name));
-  return settledVoter(settings('a'))
+  return voter
     .send(observed(0, { members, statuses: statuses('a', 'b', 'c') }))
     .send({ type: 'gossip.changed', atMs: 0, peers })
     .send(probed({ size }))
@@ -78,4 +78,20 @@ test('S23: a failed certificate renewal does not block a downgrade', () => {
     .send({ type: 'certificates.read', atMs: 0, reading });
   run.elapse('certificateRetry').fails('renewCertificates');
   expect(run.running).toContain('lowerStorage');
+});
+
+test('S23: a restart for new CAs keeps the version, even if e2d started with the older', () => {
+  const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
+  const data = { kind: 'readable', member: null } as const;
+  const upgraded = new ChartRun(settings('a'))
+    .done('prepare', prepared({ identity: known, data, etcdVersion: wanted.version }))
+    .done('launchEtcd', { pid: 7 })
+    .send(probed());
+  const reading = { due: [], rotation: null, inFiles: 'new', inEtcd: 'old' };
+  const run = lastToDowngrade(upgraded, before)
+    .send({ type: 'certificates.read', atMs: 0, reading })
+    .done('takeTurn', { kind: 'granted', leaseId: '7', untilMs: 9 })
+    .done('handOverLeadership', { moved: false }, 'handOverBeforeRestart')
+    .done('stopEtcd', null, 'endBeforeRestart');
+  expect(run.input('launchEtcd').launch.settings).toMatchObject(before);
 });

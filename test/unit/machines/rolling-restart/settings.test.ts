@@ -90,6 +90,15 @@ describe('S25: cluster-wide etcd settings', () => {
     expect(announcementOf(run.snapshot)).not.toHaveProperty('refusedSettings');
   });
 
+  test('report only the failure of their own download', () => {
+    const next = { flags: {}, version: '3.6.16' };
+    const run = request(leader({}, { wantedSettings: upgrade }), { wantedSettings: next });
+    run.fails('fetchEtcd');
+    expect(run.context.restart.fault).toBeNull();
+    expect(run.elapse('certificateRetry').input('fetchEtcd').version).toBe(next.version);
+    expect(restartsUnderWay(run.fails('fetchEtcd').context)?.refusedBy).toEqual(['a']);
+  });
+
   test('are applied on the leader last', () => {
     const run = leader({ settingsMark: '0' });
     expect(run.running).not.toContain('takeTurn');
