@@ -1,4 +1,5 @@
 import type { EtcdChecksum } from '../../../machines/desired-state.ts';
+import { mayPanicAfter } from '../../../machines/versions/v2-entries.ts';
 import {
   compareVersions,
   minorOf,
@@ -49,8 +50,7 @@ export async function setVersion(
         `${to}${via.length === 0 ? '' : `, via ${via.join(' and ')}`}. If a backup store is ` +
         'configured, a snapshot is taken first.',
     chosen.summary,
-    ...describeUntested(to),
-    ...describeRollback(from, to),
+    ...describeConsequences(from, to),
   ];
   const change: Change = {
     what: flags?.what.replace(/^etcd/, `etcd ${to}`) ?? `etcd ${to}`,
@@ -61,6 +61,23 @@ export async function setVersion(
     awaited: { ...flags?.awaited, version: to },
   };
   await requestSettingsChange(change, call);
+}
+
+/** Returns what an operator should know before confirming a version change. */
+export function describeConsequences(from: string, to: string): readonly string[] {
+  return [
+    ...describeUntested(to),
+    ...describeRaftSnapshot(from, to),
+    ...describeRollback(from, to),
+  ];
+}
+
+function describeRaftSnapshot(from: string, to: string): readonly string[] {
+  if (!mayPanicAfter(from, to)) return [];
+  return [
+    `etcd ${to} cannot read some Raft entries of etcd 3.5. If a member has any, e2d first forces ` +
+      'a Raft snapshot by adding up to --snapshot-count entries, which change no data.',
+  ];
 }
 
 /** S23: the checks of the path can only find the hazards that this e2d knows. */

@@ -279,16 +279,27 @@ export class EtcdSelector {
         )
         .catch(() => null);
       if (other === null) throw error;
-      this.#log.warn(
-        `The desired version, etcd ${desired}, is not available here. Using ${other.version}. ` +
-          textOf(error),
-      );
+      if (other.version !== desired) this.#warnOfOtherPatch(desired, other.version, error);
       return other;
     });
     refuseOldEtcd(binaries, this.#config);
     await this.#select(binaries);
     this.#desiredVersion = desired;
     return binaries;
+  }
+
+  #warnOfOtherPatch(desired: string, version: string, error: unknown): void {
+    const problem =
+      `etcd ${desired} is not available here, so this node uses ${version}: ` +
+      withFullStop(textOf(error));
+    // A cluster that follows the installed version is about to request this one.
+    if (this.#config.etcd.followsInstalled) {
+      this.#log.warn(problem);
+      return;
+    }
+    const install = { action: 'install-etcd', version: desired, restart: true } as const;
+    const restart = { action: 'run', args: ['restart'] } as const;
+    this.#warn(say`${problem} To fix this, ${install}. If etcd kept running, also ${restart}`);
   }
 
   async #lastRunVersion(): Promise<string | null> {

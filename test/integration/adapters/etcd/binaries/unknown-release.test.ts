@@ -162,10 +162,12 @@ test("S23: a node uses its own mirror, and no cached etcd that differs from the 
   const etcd = { binDir: null, cacheDir, version: null, releasesUrl: site.plainUrl };
   const config = { stateDir: home, dataDir: home, etcd, tls: null } as NodeConfig;
   const selector = new EtcdSelector(config, { info: () => {}, warn: () => {} });
+  let joiner = selector;
   const join = (sum: string) => {
     const checksums = [{ version: '3.6.99', sha256: [sum], source: 'operator' } as const];
     const cluster = { cluster: '3.6.0', members: [], ordered: ['3.6.99'], checksums };
-    return new EtcdSelector(config, { info: () => {}, warn: () => {} }).fit(cluster, signal);
+    joiner = new EtcdSelector(config, { info: () => {}, warn: () => {} });
+    return joiner.fit(cluster, signal);
   };
   expect(await join(sha256)).toBeNull();
   expect((await selector.fetch('3.6.99', signal)).sha256).toBe(sha256);
@@ -178,6 +180,7 @@ test("S23: a node uses its own mirror, and no cached etcd that differs from the 
   const older = await setUp('3.6.98');
   expect((await older.install([], { E2D_ETCD_CACHE_DIR: cacheDir })).code).toBe(0);
   expect(await join(wrong)).toBeNull();
+  expect(joiner.warnings()).toEqual([expect.stringMatching(/3\.6\.99 .* uses 3\.6\.98/)]);
 });
 
 describe('a proxy', () => {
