@@ -201,19 +201,15 @@ function unknownMembersWait(context: NodeContext): WaitReport {
   const advice = recoveryAdvice(context, present, voters);
   const areAllUp =
     present + peersWithoutData(context).length >= voters && !hasAbsentMember(context);
+  const when = words`Unless a ${machine} that is down has this cluster's data`;
+  const recovery = areAllUp ? recoveryRemedy(context, when) : null;
   return {
     rule: 'S10',
     sentence:
       'etcd is loading its data, or waiting for a majority of the ' +
       `voters${describeOtherNodes(context)}${describeUnseenMembers(context)}`,
     command: null,
-    ...(advice !== null && areAllUp
-      ? advise(
-          runCommand(['recover'], {
-            when: words`Unless a ${machine} that is down has this cluster's data`,
-          }),
-        )
-      : advice),
+    ...(advice && recovery ? advise(recovery) : advice),
   };
 }
 

@@ -134,6 +134,27 @@ describe('a waiting node reports the reason and the rule', () => {
       });
     });
 
+    test('when the members are unknown, and a rollback must be called off first', () => {
+      const snapshot = { id: 's1', sha256: '0'.repeat(64), revision: 5, replaces: 'l1' };
+      const plan = { id: 'l2', coordinator: 'lost', members: [], snapshot };
+      const known = identity('a', {
+        memberId: 'ma',
+        clusterId: 'c1',
+        lineage: 'l1',
+        plan: { stage: 'acknowledged', plan },
+      });
+      const data = { kind: 'readable', member: null, members: three } as const;
+      const run = new ChartRun()
+        .done('prepare', prepared({ identity: known, data }))
+        .done('launchEtcd', { pid: 7 })
+        .send(probed({ status: timeoutError, linearizable: timeoutError }))
+        .send(gossip(peer('b'), peer('c')));
+      expect(waitingFor(run.snapshot)).toMatchObject({
+        rule: 'S10',
+        remedies: [{ args: ['restore', '--call-off'] }],
+      });
+    });
+
     test('when the only peer with data was removed from the cluster', () => {
       const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
       const data = { kind: 'readable', member: null, members: three.slice(0, 2) } as const;
