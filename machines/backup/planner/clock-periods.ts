@@ -3,13 +3,14 @@
  * shows that a clock was wrong. This splits a history at such steps, from a listing alone.
  */
 import type { History } from '../histories.ts';
-import { neighboursOf, type Timestamp, timestampsOf } from './timestamps.ts';
+import {
+  clockToleranceMs,
+  neighboursOf,
+  silenceMs,
+  type Timestamp,
+  timestampsOf,
+} from './timestamps.ts';
 import type { ChangeLog, StoreContents } from './types.ts';
-
-/** Names have whole seconds, and two nodes see one write at slightly different times. */
-export const clockToleranceMs = 2_000;
-/** A running change log stores something at least once a minute. */
-export const silenceMs = 150_000;
 
 /** A part of a history in which the clock ran forwards. */
 export interface ClockPeriod {

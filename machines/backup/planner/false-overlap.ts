@@ -1,7 +1,7 @@
 import { type ExternalLineage, lastLogs } from '../external-lineages.ts';
 import { historyOf } from '../histories.ts';
-import { clockPeriodsOf, silenceMs } from './clock-periods.ts';
-import { neighboursOf, timestampsOf } from './timestamps.ts';
+import { clockPeriodsOf } from './clock-periods.ts';
+import { neighboursOf, silenceMs, timestampsOf } from './timestamps.ts';
 import type { StoreContents, Unread } from './types.ts';
 
 /**

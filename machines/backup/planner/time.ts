@@ -4,13 +4,17 @@ import { type E2dEntry, takenAtMs } from '../snapshot-order.ts';
 import {
   type ClockPeriod,
   clockPeriodsOf,
-  clockToleranceMs,
   hasBegunBy,
   isSteady,
   periodAt,
-  silenceMs,
 } from './clock-periods.ts';
-import { idleRecordsOf, maxNeighbours, neighboursOf } from './timestamps.ts';
+import {
+  clockToleranceMs,
+  idleRecordsOf,
+  maxNeighbours,
+  neighboursOf,
+  silenceMs,
+} from './timestamps.ts';
 import type { ChangeRange, SegmentRange, StoreContents, Unread } from './types.ts';
 import { lowestId, minLogs, type View } from './view.ts';
 

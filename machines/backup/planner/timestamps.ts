@@ -5,6 +5,11 @@ import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { takenAtMs } from '../snapshot-order.ts';
 import type { ChangeLog } from './types.ts';
 
+/** Names have whole seconds, and two nodes see one write at slightly different times. */
+export const clockToleranceMs = 2_000;
+/** A running change log stores something at least once a minute. */
+export const silenceMs = 150_000;
+
 /** A revision and its time, from a snapshot, an idle record or the name of a segment. */
 export interface Timestamp {
   readonly revision: number;
@@ -28,7 +33,9 @@ export function timestampsOf(
 ): readonly Timestamp[] {
   const exact = (revision: number, atMs: number) => ({ revision, atMs, reachedMs: atMs });
   const timestamps = [
-    ...snapshots.map((entry) => exact(entry.record.revision, takenAtMs(entry))),
+    ...snapshots
+      .map((entry) => exact(entry.record.revision, takenAtMs(entry)))
+      .filter((snapshot) => !logs.some((log) => wasBehind(log, snapshot))),
     ...logs.flatMap(idleRecordsOf).map(({ revision, atMs }) => exact(revision, atMs)),
   ];
   // A second log of the same revisions may have stored them much later, while it caught up.
@@ -41,6 +48,18 @@ export function timestampsOf(
     }
   }
   return timestamps.sort((a, b) => a.revision - b.revision || a.atMs - b.atMs);
+}
+
+/**
+ * Tells whether a log still lacked earlier writes when a snapshot was taken, as under load or while
+ * another node takes it over. A segment is dated when its writes arrive, so that is no step of the
+ * clock. The log must reach the snapshot's revision: a real step then shows in its own times.
+ */
+function wasBehind({ start, end, listed }: ChangeLog, { revision, atMs }: Timestamp): boolean {
+  if (revision <= start.revision || revision > end.revision) return false;
+  const beforeMs = listed.findLast(({ last }) => last < revision)?.seenMs ?? atMs;
+  const afterMs = listed.find(({ last }) => last >= revision)?.seenMs ?? atMs;
+  return atMs + clockToleranceMs < beforeMs && beforeMs <= afterMs && afterMs <= atMs + silenceMs;
 }
 
 /** A clock is rarely wrong for more restarts in a row, and each history costs a listing. */

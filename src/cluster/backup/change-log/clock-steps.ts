@@ -1,4 +1,4 @@
-import { clockToleranceMs } from '../../../../machines/backup/planner/clock-periods.ts';
+import { clockToleranceMs } from '../../../../machines/backup/planner/timestamps.ts';
 import type { Clock } from '../../../base/clock/clock.ts';
 
 /** Returns a function that tells whether the wall clock has jumped since its previous call. */

@@ -99,6 +99,30 @@ describe('S26: a wrong clock', () => {
     expect(revisionAt(during(17))).toBe(38);
   });
 
+  /** Snapshots revision 13 at second 40, and stores revisions from 12 at these times. */
+  function aroundSnapshot(seconds: readonly number[]) {
+    const store = new PlannedBackup();
+    const base = store.snapshot({ revision: 10, takenAtMs: second(10) });
+    for (const at of [20, ...seconds]) store.segment(base, [second(at)]);
+    store.snapshot({ revision: 13, takenAtMs: second(40) });
+    const { contents } = store;
+    const [history] = historiesOfLineage(contents.entries, base.record.lineage);
+    return { store, continuity: continuityOf(history, contents, requester) };
+  }
+
+  test('is not blamed for a change log that was behind during a snapshot', () => {
+    const { store, continuity } = aroundSnapshot([50, 51, 52]);
+    expect(continuity).toEqual({ unbrokenFromMs: second(10), gaps: [] });
+    expect(store.plan({ kind: 'time', timeMs: second(25) })).toMatchObject({ revision: 11 });
+    // The snapshot and the log disagree about this time.
+    expect(store.plan({ kind: 'time', timeMs: second(45) }).kind).toBe('refusal');
+  });
+
+  test('is noticed if the change log steps back with the snapshot', () => {
+    expect(aroundSnapshot([50, 39, 60]).continuity.followsWrongClock).toBe(true);
+    expect(aroundSnapshot([50, 51, 42, 60]).continuity.followsWrongClock).toBe(true);
+  });
+
   test('inside one segment makes the times of that segment unknown', () => {
     const store = new PlannedBackup();
     const only = store.snapshot({ revision: 10, takenAtMs: second(10) });
