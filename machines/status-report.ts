@@ -451,8 +451,20 @@ export interface ChangesReport {
     readonly latest: { readonly from: number; readonly to: number } | null;
     readonly checkedAgoMs: number;
   };
+  /** The latest gap before the current lineage. Only `e2d backup` reports it. */
+  readonly lineageGap?: LineageGapReport;
   /** What this node would send to the backup store in a month, at the rate of the last hour. */
   readonly monthly: { readonly requests: number; readonly bytes: number };
+}
+
+/** A time between two lineages that cannot be restored. */
+export interface LineageGapReport {
+  readonly from: string;
+  readonly to: string;
+  /** The last stored revision before the gap. */
+  readonly lastRevision: number;
+  /** The first one after it. It can be lower if the cluster was restored. */
+  readonly nextRevision: number;
 }
 
 /** The ages of the cluster's snapshots according to the backup store. Empty until it is read. */

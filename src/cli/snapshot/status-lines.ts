@@ -90,16 +90,23 @@ function describeVerified({ verifiedRevision, restorableRevision }: BackupHealth
  * older change logs and snapshots.
  */
 export function describeEarliestPoint(
-  changes: Pick<ChangesReport, 'reachableFrom' | 'gaps' | 'followsWrongClock'> | undefined,
+  changes:
+    | Pick<ChangesReport, 'reachableFrom' | 'gaps' | 'followsWrongClock' | 'lineageGap'>
+    | undefined,
 ): string | null {
-  const { reachableFrom = null, gaps } = changes ?? {};
+  const { reachableFrom = null, gaps, lineageGap } = changes ?? {};
   const checked = gaps === undefined ? '' : `checked ${formatAge(gaps.checkedAgoMs)} ago; `;
   const note = `(${checked}see "e2d snapshot list --ranges")`;
   if (changes?.followsWrongClock) {
-    const cause = 'timestamps that are out of order, as from a wrong clock';
+    const cause = 'timestamps that are out of order, from a delayed backup or a wrong clock';
     return reachableFrom === null
       ? `earlier ranges, if any, before ${cause} ${note}`
       : `${reachableFrom}, after ${cause} ${note}`;
+  }
+  if (!gaps?.latest && lineageGap && reachableFrom !== null) {
+    const { from, to, lastRevision, nextRevision } = lineageGap;
+    const span = `from ${from} (revision ${lastRevision}) to ${to} (revision ${nextRevision})`;
+    return `${reachableFrom}, after a gap between lineages ${span} ${note}`;
   }
   if (!gaps?.latest) return reachableFrom === null ? null : `${reachableFrom} onward ${note}`;
   const missing = revisions(gaps.latest.from, gaps.latest.to);

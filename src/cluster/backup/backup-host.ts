@@ -1,5 +1,6 @@
 import type { SnapshotRestoreTest } from '../../../machines/backup/snapshot-facts.ts';
 import type { Clock } from '../../base/clock/clock.ts';
+import type { ReadLineageGap } from './change-log/continuity-watch.ts';
 import type { SegmentFiles } from './change-log/segment-files.ts';
 import type { StoreRecord } from './listing/store-record.ts';
 import type { OpenSnapshots, openSnapshots } from './open-snapshots.ts';
@@ -12,6 +13,8 @@ export interface BackupHost {
   readonly record: StoreRecord;
   readonly files: SegmentFiles;
   readonly environment?: SaveEnvironment;
+  /** Only for the status of `e2d backup`. */
+  readonly readLineageGap?: ReadLineageGap;
   etcdVersion(signal: AbortSignal): Promise<string>;
   runRestoreTest(
     snapshotId: string,

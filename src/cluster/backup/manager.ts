@@ -91,7 +91,12 @@ export class StoreManager implements SnapshotManager {
     const compare = this.compare.bind(this);
     this.#taker = new SnapshotTaker({ ...deps, open, memory, changes, reader, compare, onTaken });
     const forks = new ForkWatch({ ...deps, onFork: (id) => changes.noteFork(id) });
-    this.#continuity = new ContinuityWatch(deps.clock, () => changes.followedId, forks);
+    this.#continuity = new ContinuityWatch(
+      deps.clock,
+      () => changes.followedId,
+      forks,
+      deps.readLineageGap,
+    );
     this.#watch = new StoreWatch(deps, {
       open,
       continuity: this.#continuity,

@@ -16,6 +16,7 @@ import { E2dError } from '../../base/errors/e2d-error.ts';
 import { isKnownToExist } from '../../base/files/exists.ts';
 import type { Log } from '../../base/log/create-log.ts';
 import { backupOnlyActors } from '../../cluster/backup-only/actors.ts';
+import { readLineageGap } from '../../cluster/backup-only/lineage-gap.ts';
 import { resumePointIn } from '../../cluster/backup-only/resume-point.ts';
 import { storeRecordIn } from '../../cluster/backup-only/store-record-file.ts';
 import { clearRestoreTestDir } from '../../cluster/restore/restore-test-dir.ts';
@@ -186,7 +187,7 @@ function openBackup(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: Resou
   };
   const host = realBackupHost({ clock, stateDir, node: { dataDir: stateDir, env: {} }, binaries });
   const { backup, source } = composeBackupOnly(config, {
-    host: { ...host, record: { ...host.record, ...storeRecordIn(stateDir) } },
+    host: { ...host, readLineageGap, record: { ...host.record, ...storeRecordIn(stateDir) } },
     dial: async (url) => createPinnedEndpoint(url, await deps.credentials()),
     log: deps.log,
     resumePoint: resumePointIn(stateDir),

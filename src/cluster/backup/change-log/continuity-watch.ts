@@ -5,7 +5,7 @@ import {
   latestHistory,
   snapshotsByLineage,
 } from '../../../../machines/backup/snapshot-order.ts';
-import type { ChangesReport } from '../../../../machines/status-report.ts';
+import type { ChangesReport, LineageGapReport } from '../../../../machines/status-report.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import type { Clock } from '../../../base/clock/clock.ts';
 import { anyEtcdVersion, BackupReader } from '../listing/backup-reader.ts';
@@ -15,7 +15,12 @@ import type { ChangeLogGap } from './change-log-end.ts';
 import type { ForkWatch } from './fork-watch.ts';
 
 export type ContinuityReport = Required<Pick<ChangesReport, 'reachableFrom' | 'gaps'>> &
-  Pick<ChangesReport, 'followsWrongClock'>;
+  Pick<ChangesReport, 'followsWrongClock' | 'lineageGap'>;
+
+export type ReadLineageGap = (
+  backup: BackupReader,
+  lineage: string,
+) => Promise<LineageGapReport | null>;
 
 /** One request lists this many names. Longer logs are listed less often, at the same cost. */
 const namesPerMinute = 1_000;
@@ -37,9 +42,17 @@ export class ContinuityWatch {
   readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #followedId: () => string | null;
   readonly #forks: ForkWatch | undefined;
+  readonly #readLineageGap: ReadLineageGap | undefined;
   #reading: Reading | null = null;
+  #lineageGap: { readonly snapshotsKey: string; readonly gap: LineageGapReport | null } | undefined;
 
-  constructor(clock: Pick<Clock, 'nowMs'>, followedId: () => string | null, forks?: ForkWatch) {
+  constructor(
+    clock: Pick<Clock, 'nowMs'>,
+    followedId: () => string | null,
+    forks?: ForkWatch,
+    readLineageGap?: ReadLineageGap,
+  ) {
+    this.#readLineageGap = readLineageGap;
     this.#forks = forks;
     this.#clock = clock;
     this.#followedId = followedId;
@@ -59,6 +72,7 @@ export class ContinuityWatch {
     return {
       reachableFrom,
       ...(followsWrongClock && { followsWrongClock }),
+      ...(this.#lineageGap?.gap && { lineageGap: this.#lineageGap.gap }),
       gaps: { count: gaps.length, latest: gaps.at(-1) ?? null, checkedAgoMs },
     };
   }
@@ -93,9 +107,18 @@ export class ContinuityWatch {
       0,
     );
     const pauseMs = Math.min(longestPauseMs, minuteMs * Math.max(0.5, names / namesPerMinute));
+    await this.#refreshLineageGap(backup, lineage);
     this.#reading = { followedId, snapshotsKey, atMs, pauseMs, ...continuity };
     if (gapAfter === null || gapAfter !== first.gapAfter) return null;
     return { snapshotId: followedId, afterRevision: gapAfter };
+  }
+
+  /** Earlier lineages have ended, so their logs are listed again only if the snapshots change. */
+  async #refreshLineageGap(backup: BackupReader, lineage: string): Promise<void> {
+    if (this.#readLineageGap === undefined) return;
+    const snapshotsKey = backup.listing.entries.map(({ id }) => id).join();
+    if (snapshotsKey === this.#lineageGap?.snapshotsKey) return;
+    this.#lineageGap = { snapshotsKey, gap: await this.#readLineageGap(backup, lineage) };
   }
 }
 

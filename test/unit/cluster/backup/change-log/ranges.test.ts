@@ -5,6 +5,7 @@ import { utcSeconds } from '../../../../../machines/backup/snapshot-id.ts';
 import { describeEarliestPoint } from '../../../../../src/cli/snapshot/status-lines.ts';
 import { ContinuityWatch } from '../../../../../src/cluster/backup/change-log/continuity-watch.ts';
 import { pruneStore } from '../../../../../src/cluster/backup/retention/prune.ts';
+import { readLineageGap } from '../../../../../src/cluster/backup-only/lineage-gap.ts';
 import { BackupFixture, second } from '../../../../support/built-backup.ts';
 
 const seeker = { lineages: [], etcdVersion: '3.6.14' };
@@ -74,6 +75,28 @@ test('S24: status names a gap, and promises only what follows it', async () => {
     'earlier ranges, if any, with 2 gaps, the last at revisions 106 to 115',
   );
   expect(watch.report()?.reachableFrom).toBeNull();
+});
+
+test.each([
+  [40, { lastRevision: 23, nextRevision: 40, to: utcSeconds(second(40)) }],
+  [23, undefined],
+])('S24: status names a gap before a lineage that starts at %i', async (revision, gap) => {
+  const store = new BackupFixture();
+  const external = { clusterId: '7', endpoints: ['http://a:2379'], sequence: 1 };
+  await store.log(store.snapshot(10, { lineage: 'elm', external }), 23);
+  const followed = store.snapshot(revision, { external: { ...external, sequence: 2 } });
+  const watch = new ContinuityWatch(
+    { nowMs: () => 0 },
+    () => followed.id,
+    undefined,
+    readLineageGap,
+  );
+  const { view } = store;
+  await watch.refresh(view, await view.catalogue.list({ signal }), { lineage: 'oak', signal });
+  expect(watch.report()?.lineageGap).toEqual(gap && expect.objectContaining(gap));
+  expect(describeEarliestPoint(watch.report() ?? undefined)).toContain(
+    gap ? 'revision 23' : 'onward',
+  );
 });
 
 test('S24: status promises no revision whose backup key is missing', async () => {
