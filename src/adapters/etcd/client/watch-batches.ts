@@ -21,9 +21,14 @@ interface SocketHandle {
 export async function* inBatches(stream: ClientHttp2Stream): AsyncGenerator<Buffer> {
   let since = { atMs: performance.now(), bytesRead: 0 };
   let chunksLeft = busyChunks;
+  let buffered: Buffer[] = [];
   for await (const chunk of stream) {
-    yield chunk;
     // Node.js 26 yields the buffered chunks one by one, and earlier versions join them.
+    buffered.push(chunk);
+    if (stream.readableLength > 0) continue;
+    const batch = buffered.length === 1 ? chunk : Buffer.concat(buffered);
+    buffered = [];
+    yield batch;
     if (stream.readableLength > 0) continue;
     chunksLeft -= 1;
     const socket = chunksLeft === 0 ? stream.session?.socket : undefined;

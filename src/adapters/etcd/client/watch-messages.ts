@@ -18,6 +18,11 @@ export interface WatchResponse {
   readonly events: readonly WatchedEvent[];
   /** True if the last revision continues in the next answer. */
   readonly isPartial: boolean;
+  /**
+   * The first of the answers that arrived together lists the leases of all their events, once each
+   * and in order. A reader can then ask about them without a round trip for each answer.
+   */
+  readonly leasesAhead?: readonly string[];
 }
 
 const deletion = 1;

@@ -12,19 +12,41 @@ const pieceBytes = 2 * 1024 * 1024;
  */
 export async function* answersIn(chunks: AsyncIterable<Buffer>): AsyncGenerator<WatchResponse> {
   let first: WatchResponse | null = null;
-  for await (const { bytes, isLast } of piecesIn(chunks)) {
-    const response = decodeWatchAnswer(bytes);
-    // The events are the last fields of a message, so the first piece has all the others.
-    first ??= { ...response, events: [] };
-    yield { ...first, events: response.events, isPartial: first.isPartial || !isLast };
-    if (isLast) first = null;
+  for await (const pieces of piecesIn(chunks)) {
+    const answers: WatchResponse[] = [];
+    try {
+      for (const { bytes, isLast } of pieces) {
+        const response = decodeWatchAnswer(bytes);
+        // The events are the last fields of a message, so the first piece has all the others.
+        first ??= { ...response, events: [] };
+        answers.push({ ...first, events: response.events, isPartial: first.isPartial || !isLast });
+        if (isLast) first = null;
+      }
+    } finally {
+      // The events before an error still count. After a compaction, etcd cannot send them again.
+      yield* withLeasesAhead(answers);
+    }
   }
 }
 
-/** Cuts messages between their fields. Each piece is itself a valid protobuf message. */
-async function* piecesIn(
-  chunks: AsyncIterable<Buffer>,
-): AsyncGenerator<{ readonly bytes: Buffer; readonly isLast: boolean }> {
+function withLeasesAhead(answers: readonly WatchResponse[]): readonly WatchResponse[] {
+  const ids = new Set<string>();
+  for (const { events } of answers) {
+    for (const { event } of events)
+      if (event.kind === 'put' && event.leaseId !== undefined) ids.add(event.leaseId);
+  }
+  const [first] = answers;
+  return first && ids.size > 0 ? answers.with(0, { ...first, leasesAhead: [...ids] }) : answers;
+}
+
+/** A part of a message that is itself a valid protobuf message. */
+interface Piece {
+  readonly bytes: Buffer;
+  readonly isLast: boolean;
+}
+
+/** Cuts messages between their fields, and yields the pieces that each chunk completes. */
+async function* piecesIn(chunks: AsyncIterable<Buffer>): AsyncGenerator<readonly Piece[]> {
   let buffered: Buffer[] = [];
   let bufferedBytes = 0;
   let neededBytes = prefixBytes;
@@ -37,6 +59,7 @@ async function* piecesIn(
     let rest = buffered.length === 1 ? chunk : Buffer.concat(buffered);
     // Chunks that outlive the consumer's work could only be freed by a full garbage collection.
     buffered = [];
+    const pieces: Piece[] = [];
     while (rest.length >= (remainingBytes ?? prefixBytes)) {
       if (remainingBytes === null) {
         if (rest[0] !== 0)
@@ -46,19 +69,20 @@ async function* piecesIn(
           );
         [remainingBytes, rest] = [rest.readUInt32BE(1), rest.subarray(prefixBytes)];
       } else {
-        yield { bytes: rest.subarray(0, remainingBytes), isLast: true };
+        pieces.push({ bytes: rest.subarray(0, remainingBytes), isLast: true });
         [remainingBytes, rest] = [null, rest.subarray(remainingBytes)];
       }
     }
     const cut = rest.length >= pieceBytes ? endOfWholeFields(rest) : 0;
     if (remainingBytes !== null && cut > 0) {
-      yield { bytes: rest.subarray(0, cut), isLast: false };
+      pieces.push({ bytes: rest.subarray(0, cut), isLast: false });
       [remainingBytes, rest] = [remainingBytes - cut, rest.subarray(cut)];
     }
     // Doubling keeps the copying linear when a single event is longer than a piece.
     neededBytes = Math.min(remainingBytes ?? prefixBytes, Math.max(pieceBytes, 2 * rest.length));
     if (rest.length > 0) buffered.push(rest);
     bufferedBytes = rest.length;
+    yield pieces;
   }
 }
 

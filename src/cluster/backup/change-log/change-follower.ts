@@ -217,6 +217,7 @@ export class ChangeFollower {
   ): Promise<void> {
     if (response.events.length > 0 && !this.#isPartial) await this.#checkResponse(response, signal);
     if (response.events.length > 0 && !this.#isPartial) await this.#cutAtClockStep(signal);
+    if (response.leasesAhead) this.#leases.expect(response.leasesAhead);
     for (const { revision, events } of byRevision(response.events)) {
       if (revision !== this.#lastRevision) this.#isPartial = false;
       if (revision !== this.#lastRevision && revision !== this.#lastRevision + 1) {
@@ -224,6 +225,8 @@ export class ChangeFollower {
           `revision ${revision} came after ${this.#lastRevision}: changes were missed`,
         );
       }
+      // One response of a backlog has up to 1,000 revisions, which can be more than a gigabyte.
+      if (!this.#isPartial && this.#isSegmentFull) await this.#close(signal);
       this.#lastRevision = revision;
       this.#isPartial = true;
       this.#open ??= await this.#openSegment(signal, abort);
@@ -233,7 +236,11 @@ export class ChangeFollower {
     this.#newestHeaderRevision = Math.max(this.#newestHeaderRevision, response.revision);
     if (response.isPartial) return;
     this.#deps.verifier.commit();
-    if (this.#isCloseDue || (this.#open?.bytes ?? 0) >= maxSegmentBytes) await this.#close(signal);
+    if (this.#isCloseDue || this.#isSegmentFull) await this.#close(signal);
+  }
+
+  get #isSegmentFull(): boolean {
+    return (this.#open?.bytes ?? 0) >= maxSegmentBytes;
   }
 
   /**

@@ -1,18 +1,25 @@
 import type { StoredEvent, StoredLease } from '../../../../machines/backup/change-log-segments.ts';
-import { inParallel } from '../../../base/clock/in-parallel.ts';
+import type { LeaseId } from '../../../adapters/etcd/client/endpoint.ts';
 import type { LogSource } from './log-source.ts';
 
-/** The maximum number of concurrent TTL queries. */
-const atMost = 16;
-/** Evicting a lease is harmless: it is queried again. */
+/** A follower forwards each concurrent query to the leader on a connection of its own. */
+const maxEarlyQueries = 64;
+/** Forgetting a lease is harmless: it is queried again. */
 const maxRememberedLeases = 100_000;
+
+type Answer = StoredLease['grantedSeconds'] | 'failed';
 
 /**
  * Queries the TTL of each lease when its ID first appears, because watch events do not include it.
+ * etcd has no query for several leases, so those of later events are queried at the same time.
  */
 export class LeaseTimes {
   readonly #endpoint: Pick<LogSource, 'grantedTime'>;
-  readonly #seen = new Set<string>();
+  readonly #seen = new Set<LeaseId>();
+  /** The queries for events that have not been written yet. */
+  readonly #early = new Map<LeaseId, Promise<Answer>>();
+  /** The leases that are still to be queried, the next one last. */
+  #expected: LeaseId[] = [];
 
   constructor(endpoint: Pick<LogSource, 'grantedTime'>) {
     this.#endpoint = endpoint;
@@ -21,33 +28,53 @@ export class LeaseTimes {
   /** Treats every lease as new again. */
   forget(): void {
     this.#seen.clear();
+    this.#early.clear();
+    this.#expected = [];
+  }
+
+  /** Announces the leases of the next events, in their order. */
+  expect(ids: readonly LeaseId[]): void {
+    this.#expected = ids.filter((id) => !this.#seen.has(id)).reverse();
   }
 
   async firstSeenIn(
     events: readonly StoredEvent[],
     signal: AbortSignal,
   ): Promise<readonly StoredLease[]> {
-    const ids = new Set<string>();
+    const ids = new Set<LeaseId>();
     for (const event of events) {
       if (event.kind === 'delete' || event.leaseId === undefined) continue;
       if (!this.#seen.has(event.leaseId)) ids.add(event.leaseId);
     }
-    return ids.size === 0
-      ? []
-      : inParallel([...ids], (id) => this.#queryTtl(id, signal), { atMost, signal });
+    const leases: StoredLease[] = [];
+    for (const id of ids) leases.push({ id, grantedSeconds: await this.#ttlOf(id, signal) });
+    return leases;
   }
 
-  async #queryTtl(id: string, signal: AbortSignal): Promise<StoredLease> {
-    const grantedSeconds = await this.#endpoint.grantedTime(id, { signal }).catch(() => undefined);
+  async #ttlOf(id: LeaseId, signal: AbortSignal): Promise<number | null> {
+    this.#queryExpected(signal);
+    const early = this.#early.get(id);
+    this.#early.delete(id);
+    let answer = early === undefined ? 'failed' : await early;
+    // One hiccup fails all concurrent queries, and must not cost that many TTLs.
+    if (answer === 'failed') answer = await this.#query(id, signal);
     signal.throwIfAborted();
-    // If the query failed, it is retried with the lease's next event.
-    if (grantedSeconds !== undefined) this.#remember(id);
-    return { id, grantedSeconds: grantedSeconds ?? null };
+    // It is queried again with its next event.
+    if (answer === 'failed') return null;
+    if (this.#seen.size >= maxRememberedLeases) this.#seen.clear();
+    this.#seen.add(id);
+    return answer;
   }
 
-  #remember(id: string): void {
-    this.#seen.add(id);
-    const [oldest] = this.#seen;
-    if (this.#seen.size > maxRememberedLeases && oldest !== undefined) this.#seen.delete(oldest);
+  #queryExpected(signal: AbortSignal): void {
+    while (this.#early.size < maxEarlyQueries) {
+      const id = this.#expected.pop();
+      if (id === undefined) return;
+      this.#early.set(id, this.#query(id, signal));
+    }
+  }
+
+  #query(id: LeaseId, signal: AbortSignal): Promise<Answer> {
+    return this.#endpoint.grantedTime(id, { signal }).catch(() => 'failed');
   }
 }

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { cp, mkdtemp, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { StoredRevision } from '../../../../../machines/backup/change-log-segments.ts';
 import type { ObjectStore } from '../../../../../src/adapters/object-stores/object-store.ts';
 import { E2dError } from '../../../../../src/base/errors/e2d-error.ts';
@@ -157,8 +157,39 @@ test('a writer that sees a stale listing stores some changes again without confl
   expect(late.problems).toEqual([]);
 });
 
+test('a lease for each write costs concurrent queries, and the end of the leases none', async () => {
+  etcd.stopNodes();
+  const queries = { all: 0, open: 0, mostOpen: 0 };
+  const grantedTime = async (id: string) => {
+    queries.all += 1;
+    queries.open += 1;
+    queries.mostOpen = Math.max(queries.mostOpen, queries.open);
+    await written;
+    return etcd.endpoint.grantedTime(id).finally(() => {
+      queries.open -= 1;
+    });
+  };
+  const node = await etcd.node({ endpoint: { ...etcd.endpoint, grantedTime } });
+  await waitFor('the node follows', () => node.updates.length > 0);
+  const writes = Array.from({ length: 100 }, async (_, at) => {
+    const id = await etcd.endpoint.grantLease(600 + at);
+    await etcd.client.put(`/sessions/${at}`).value('x').lease(id);
+    return { id, grantedSeconds: 600 + at };
+  });
+  const written = Promise.all(writes);
+  const granted = await written;
+  const stored = (await expectCompleteLog()).flatMap(({ leases }) => leases);
+  expect(stored).toEqual(expect.arrayContaining(granted));
+  await Promise.all(granted.map(({ id }) => etcd.endpoint.revokeLease(id)));
+  await expectCompleteLog();
+  node.stop();
+  expect(queries.all).toBe(100);
+  expect(queries.mostOpen).toBeGreaterThan(16);
+});
+
 test('stores large values, and the deletion of 100,000 keys at once', async () => {
-  const node = await etcd.node();
+  const serializableRead = vi.fn(etcd.endpoint.serializableRead);
+  const node = await etcd.node({ endpoint: { ...etcd.endpoint, serializableRead } });
   const value = 'x'.repeat(1_400_000);
   for (const name of ['/e/1', '/e/2', '/e/3', '/e/4']) await etcd.put(name, value);
   const hundred = Array.from({ length: 100 }, (_, at) => at);
@@ -173,6 +204,7 @@ test('stores large values, and the deletion of 100,000 keys at once', async () =
   await etcd.client.delete().prefix('/f/');
   const stored = await expectCompleteLog();
   expect(stored.at(-1)?.events).toHaveLength(100_000);
+  expect(serializableRead.mock.calls.length, 'reads for 1,000 transactions').toBeLessThan(500);
   node.stop();
 });
 

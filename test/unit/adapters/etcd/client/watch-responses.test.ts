@@ -9,10 +9,10 @@ import {
 } from '../../../../../src/adapters/etcd/data-dir/protobuf.ts';
 import { startGrpcServer } from '../../../../support/grpc-snapshot-server.ts';
 
-/** Encodes a `WatchResponse` with gRPC's prefix. Each event is a put of this many bytes. */
+/** Encodes a `WatchResponse` with gRPC's prefix. Each event is a leased put of this many bytes. */
 function response(revision: number, sizes: readonly number[], isFragment = false): Buffer {
   const events = sizes.map((size): Field => {
-    const pair = message([1, Buffer.from('k')], [3, revision], [5, Buffer.alloc(size)]);
+    const pair = message([1, Buffer.from('k')], [3, revision], [5, Buffer.alloc(size)], [6, size]);
     return [11, message([2, pair])];
   });
   const body = new MessageWriter()
@@ -48,6 +48,17 @@ test.each([16_384, 999_983, 50_000_000])(
     expect(mostEvents < 50_000).toBe(chunkBytes < stream.length);
   },
 );
+
+test('answers that arrive together announce their leases, and come before an error', async () => {
+  const compactedAt9 = Buffer.of(0, 0, 0, 0, 2, 5 << 3, 9);
+  async function* chunks() {
+    yield Buffer.concat([response(1, [7]), response(2, [8, 0, 7]), compactedAt9]);
+  }
+  const answers = answersIn(chunks());
+  expect((await answers.next()).value).toMatchObject({ revision: 1, leasesAhead: ['7', '8'] });
+  expect((await answers.next()).value).toMatchObject({ revision: 2 });
+  await expect(answers.next()).rejects.toMatchObject({ oldestRevision: 9 });
+});
 
 test('only a message that is too long for gRPC is requested in fragments', async () => {
   const requests: Buffer[] = [];

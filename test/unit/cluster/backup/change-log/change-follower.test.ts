@@ -52,6 +52,11 @@ const leasedBy = (leaseId: string): WatchedEvent => ({
 const leased = leasedBy('7');
 const held = { ...watchResponse([]), events: [leasedBy('8')] };
 
+const largePut = (revision: number): WatchedEvent => ({
+  revision,
+  event: { kind: 'put', key: leasedKey, value: Buffer.alloc(3e6), createRevision: 1, version: 1 },
+});
+
 const clockStep = watchResponse([]);
 
 /** Runs the follower once for each list of responses. Each watch fails after its last response. */
@@ -144,6 +149,11 @@ test.each<[string, WatchResponse[][], object]>([
       [watchResponse([]), watchResponse([11]), held],
     ],
     { leases: ['8', '8'], segments: ['11-12'] },
+  ],
+  [
+    'closes a full segment between two revisions of a long response',
+    [[watchResponse([], { events: [11, 12, 12, 13].map(largePut), isPartial: true })]],
+    { segments: ['11-12'] },
   ],
   [
     'stops when a revision is skipped',
