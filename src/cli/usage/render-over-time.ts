@@ -17,7 +17,7 @@ const levels = '▁▂▃▄▅▆▇█';
 const gapReasons: Readonly<Record<Gap['reason'], string>> = {
   'before-first-backup': 'before the oldest backup',
   'not-recorded': 'not in the change log',
-  'recorded-late': 'the backup fell behind, so these writes count at the end',
+  'recorded-late': 'the backup fell behind, so these writes are shown late',
   'new-lineage': 'the cluster was restored or replaced',
   'after-last-backup': 'after the newest backup',
 };

@@ -1,3 +1,5 @@
+import type { WriteTimeRange } from '../../../../machines/backup/change-log-segments.ts';
+import type { ChangeRange } from '../../../../machines/backup/planner/types.ts';
 import { planBefore } from '../../backup/key-history/before-changes.ts';
 import { isOvertaken } from '../../backup/key-history/changes-since.ts';
 import { printableKey } from '../../backup/key-history/key-names.ts';
@@ -40,8 +42,13 @@ export async function readUsageOverTime(
 ): Promise<UsageOverTime> {
   const [counter, buckets] = [new WriteCounter(grouping), new Buckets(period)];
   const spans: CountedSpan[] = [];
-  for (const span of await recordedSpans(period, context))
-    spans.push(await countSpan(span, { period, grouping, counter, buckets }, context));
+  const counting = { period, grouping, counter, buckets };
+  const recorded = await recordedSpans(period, context);
+  for (const [index, span] of recorded.entries()) {
+    const next = recorded[index + 1];
+    const endsInLoss = next?.gapBefore === 'not-recorded' && next.fromRevision > span.toRevision;
+    spans.push(await countSpan({ ...span, endsInLoss }, counting, context));
+  }
   const gaps = gapsIn(period, spans);
   const { total, ...busiest } = counter.result();
   const isUnknown = total.writes === 0 && overlapMs(period, gaps) >= period.toMs - period.fromMs;
@@ -55,7 +62,7 @@ export async function readUsageOverTime(
 }
 
 async function countSpan(
-  span: RecordedSpan,
+  span: RecordedSpan & { readonly endsInLoss: boolean },
   { period, grouping, counter, buckets }: Counting,
   context: Timeline & ReadContext,
 ): Promise<CountedSpan> {
@@ -64,15 +71,17 @@ async function countSpan(
   const ranges = span.fromMs > period.toMs ? [] : rangesToRead(span, period.fromMs, context);
   const lags: TimedGap[] = [];
   let { fromMs, toMs } = span;
-  let previousMs = fromMs;
+  let earliestMs = fromMs;
   let first: number | undefined;
   for await (const change of context.backup.selectedChanges(ranges, selection, { inParts: true })) {
     const { revision, seen, events } = change;
     if (span.endsInRestore && isOvertaken(change, history.heir)) break;
-    const earliestMs = Math.max(seen.fromMs, previousMs);
-    if (seen.toMs - earliestMs > buckets.widthMs)
-      lags.push({ fromMs: earliestMs, toMs: seen.toMs, reason: 'recorded-late' });
-    previousMs = Math.max(previousMs, seen.toMs);
+    earliestMs = Math.max(seen.fromMs, earliestMs);
+    if (seen.toMs - earliestMs > buckets.widthMs) {
+      const continued = earliestMs <= (lags.at(-1)?.toMs ?? -Infinity) ? lags.pop() : undefined;
+      const lag = { fromMs: continued?.fromMs ?? earliestMs, toMs: seen.toMs };
+      lags.push({ ...lag, reason: 'recorded-late' });
+    }
     // The span's own times come from the names of segments, which have only whole seconds.
     [fromMs, toMs] = [Math.min(fromMs, seen.toMs), Math.max(toMs, seen.toMs)];
     if (seen.toMs > period.toMs) break;
@@ -85,7 +94,22 @@ async function countSpan(
     if (plan === null) throw new Error(`Revision ${first - 1} of a restorable range has no plan.`);
     await counter.endSpan((keys) => valueSizesAt(plan, { keys, selection }, context));
   }
-  return { fromMs, toMs, gapBefore, fromRevision, toRevision, lags };
+  const counted = { fromMs, toMs, gapBefore, fromRevision, toRevision, lags };
+  const last = span.endsInLoss && earliestMs <= period.toMs && (await lastSeen(ranges, context));
+  // A record after the last revision shows that the backup had caught up.
+  if (!last || last.toMs < span.toMs || last.toMs - last.fromMs <= buckets.widthMs) return counted;
+  // The lost revisions were written while the backup was still storing earlier ones.
+  const lost = { fromMs: Math.max(last.fromMs, earliestMs), toMs, reason: 'not-recorded' } as const;
+  const earlier = lags.map((lag) => ({ ...lag, toMs: Math.min(lag.toMs, lost.fromMs) }));
+  return { ...counted, lags: [...earlier, lost] };
+}
+
+/** Returns when the last revision was written, whichever keys it changed. */
+async function lastSeen(ranges: readonly ChangeRange[], { backup }: Timeline) {
+  const end = ranges.slice(-1).map((range) => ({ ...range, first: range.last }));
+  let seen: WriteTimeRange | undefined;
+  for await (const change of backup.changes(end, { inParts: true })) seen = change.seen;
+  return seen;
 }
 
 /** Returns the parts of a period that no span covers, oldest first. They do not overlap. */

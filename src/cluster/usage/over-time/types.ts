@@ -68,7 +68,7 @@ export interface Gap {
   readonly to: string;
   /**
    * With `recorded-late`, only the times are unknown: the backup fell behind, and the writes count
-   * at the end of the gap, when it caught up.
+   * at the time when it received them.
    */
   readonly reason:
     | 'before-first-backup'

@@ -31,7 +31,7 @@ const writesAt = (...counts: readonly number[]) =>
 async function backupOf(...histories: readonly StoredHistory[]) {
   const store = await storeOf(...histories);
   onTestFinished(() => rm(store, { recursive: true }));
-  async function read(from: number, to: number, lineage: string | null = null) {
+  async function read(from: number, to: number, lineage: string | null = null, prefix = '') {
     const config = await load({ env: { E2D_SNAPSHOT_BACKUP_URL: `file://${store}` } });
     const snapshots = await openSnapshots(config.snapshots!);
     onTestFinished(snapshots.close);
@@ -42,7 +42,7 @@ async function backupOf(...histories: readonly StoredHistory[]) {
     if ('kind' in lived) throw new Error(lived.message);
     return readUsageOverTime(
       { fromMs: second(from), toMs: second(to) },
-      { prefix: '', kubernetesRoot: '/registry' },
+      { prefix, kubernetesRoot: '/registry' },
       { snapshots, backup, seeker, lived, signal },
     );
   }
@@ -145,7 +145,22 @@ test('missing revisions are a gap even if a lag ends in the second of the next s
     [1, 1],
     [2, 6.5],
   ]);
-  expect(gapsOf(await read(0, 7))).toEqual(['2 to 6.5 recorded-late', '6.5 to 6.5 not-recorded']);
+  expect(gapsOf(await read(0, 7))).toEqual(['2 to 6.5 not-recorded']);
+});
+
+test('a gap after a slow backup starts when the lost revisions were written', async () => {
+  const { read, store } = await backupOf([oak, {}], [taken(8, 'oak', 90), writesAt(9)]);
+  await storeWrites(store, [
+    [1, 2],
+    [1, 3],
+    [2, 4],
+    [2, 5],
+    [3, 6],
+    [3, 7],
+  ]);
+  expect(gapsOf(await read(0, 9))).toEqual(['1 to 3 recorded-late', '3 to 8 not-recorded']);
+  expect(gapsOf(await read(0, 5))).toEqual(['1 to 3 recorded-late', '3 to 5 not-recorded']);
+  expect(gapsOf(await read(0, 9, null, '/other/'))).toEqual(['3 to 8 not-recorded']);
 });
 
 test('a missing segment is a gap up to the next snapshot, and a damaged one is an error', async () => {
