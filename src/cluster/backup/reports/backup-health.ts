@@ -1,4 +1,5 @@
 import { changeLogIsEnabled } from '../../../../machines/backup/change-log.ts';
+import { clockToleranceMs } from '../../../../machines/backup/planner/clock-periods.ts';
 import { noNodeHasKey, standsInForLeader } from '../../../../machines/backup/responsibility.ts';
 import type { NodeContext } from '../../../../machines/context.ts';
 import { largest } from '../../../../machines/largest.ts';
@@ -99,6 +100,8 @@ export class BackupHealth {
     this.#store.readOften(warning !== null || this.#mayBeLagging(context, health));
     const isUndecided = warning === null && health.unknown !== undefined;
     if (isUndecided || (warning !== null) === this.#isLagLogged) return [];
+    // Each upload of a slow writer can take the lag just below its limit.
+    if (warning === null && this.#mayBeLagging(context, health)) return [];
     this.#isLagLogged = warning !== null;
     return warning === null
       ? [{ level: 'warn', news: 'backup.caughtUp', sentence: 'the backup has caught up' }]
@@ -228,9 +231,11 @@ export class BackupHealth {
     }
     // The write happened before this node began to watch, and after what is stored.
     const wallMs = this.#clock.wallTime().getTime() - checkedAgoMs;
-    const atMostMs = Math.max(atLeastMs, wallMs - (point?.coveredMs ?? wallMs));
-    const isConclusive =
-      atLeastMs > limitMs || (point?.coveredMs !== undefined && atMostMs <= limitMs);
+    const storedAgoMs = wallMs - (point?.coveredMs ?? wallMs);
+    const atMostMs = Math.max(atLeastMs, storedAgoMs);
+    // A writer that is catching up stores old writes with new times, which do not date the rest.
+    const isDated = point?.coveredMs !== undefined && storedAgoMs + clockToleranceMs >= atLeastMs;
+    const isConclusive = atLeastMs > limitMs || (isDated && atMostMs <= limitMs);
     return { ...baseReport, checkedAgoMs, behindMs: isConclusive ? atMostMs : null };
   }
 

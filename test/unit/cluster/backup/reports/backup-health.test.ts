@@ -204,6 +204,23 @@ test('a restart of e2d does not make an old backlog look new', () => {
   expect(at(51, 900)).toBe(651);
 });
 
+test('S24: late segments do not make a backlog from before the start look new', () => {
+  const { at, reads } = node({ leaderId: 'mb' });
+  at(20, 900);
+  reads(800, { coveredMs: 19_000 });
+  expect(at(20, 900)).toBeNull();
+});
+
+test('the lag grows while a writer stores changes at half the rate of the writes', () => {
+  const { at, follows, log } = node();
+  for (let seconds = 1; seconds <= 100; seconds += 1) {
+    const stored = Math.floor(seconds / 2);
+    follows({ revision: 900 + stored });
+    expect(at(seconds, 900 + seconds)).toBe(seconds - stored - 1);
+  }
+  expect(log).toEqual(['backup.behind']);
+});
+
 test('with snapshots only, the limit follows the interval', () => {
   const { at, report, log } = node({ snapshots: { ...snapshotsOnly, intervalMs: 3_600_000 } });
   at(100, 901);
