@@ -19,7 +19,7 @@ export interface WatchResponse {
   /** True if the last revision continues in the next answer. */
   readonly isPartial: boolean;
   /**
-   * The first of the answers that arrived together lists the leases of all their events, once each
+   * Of the answers that arrived together, the first with events lists the leases of all, once each
    * and in order. A reader can then ask about them without a round trip for each answer.
    */
   readonly leasesAhead?: readonly string[];

@@ -35,8 +35,9 @@ function withLeasesAhead(answers: readonly WatchResponse[]): readonly WatchRespo
     for (const { event } of events)
       if (event.kind === 'put' && event.leaseId !== undefined) ids.add(event.leaseId);
   }
-  const [first] = answers;
-  return first && ids.size > 0 ? answers.with(0, { ...first, leasesAhead: [...ids] }) : answers;
+  if (ids.size === 0) return answers;
+  const first = answers.find(({ events }) => events.length > 0);
+  return answers.map((answer) => (answer === first ? { ...first, leasesAhead: [...ids] } : answer));
 }
 
 /** A part of a message that is itself a valid protobuf message. */

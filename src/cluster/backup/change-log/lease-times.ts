@@ -1,9 +1,11 @@
 import type { StoredEvent, StoredLease } from '../../../../machines/backup/change-log-segments.ts';
-import type { LeaseId } from '../../../adapters/etcd/client/endpoint.ts';
+import type { CallOptions, LeaseId } from '../../../adapters/etcd/client/endpoint.ts';
 import type { LogSource } from './log-source.ts';
 
 /** A follower forwards each concurrent query to the leader on a connection of its own. */
 const maxEarlyQueries = 64;
+/** S17: on a busy machine, each of them also waits until e2d has handled the others. */
+const earlyTimeoutMs = 10_000;
 /** Forgetting a lease is harmless: it is queried again. */
 const maxRememberedLeases = 100_000;
 
@@ -57,7 +59,7 @@ export class LeaseTimes {
     this.#early.delete(id);
     let answer = early === undefined ? 'failed' : await early;
     // One hiccup fails all concurrent queries, and must not cost that many TTLs.
-    if (answer === 'failed') answer = await this.#query(id, signal);
+    if (answer === 'failed') answer = await this.#query(id, { signal });
     signal.throwIfAborted();
     // It is queried again with its next event.
     if (answer === 'failed') return null;
@@ -70,11 +72,11 @@ export class LeaseTimes {
     while (this.#early.size < maxEarlyQueries) {
       const id = this.#expected.pop();
       if (id === undefined) return;
-      this.#early.set(id, this.#query(id, signal));
+      this.#early.set(id, this.#query(id, { signal, timeoutMs: earlyTimeoutMs }));
     }
   }
 
-  #query(id: LeaseId, signal: AbortSignal): Promise<Answer> {
-    return this.#endpoint.grantedTime(id, { signal }).catch(() => 'failed');
+  #query(id: LeaseId, options: CallOptions): Promise<Answer> {
+    return this.#endpoint.grantedTime(id, options).catch(() => 'failed');
   }
 }

@@ -157,7 +157,7 @@ test('a writer that sees a stale listing stores some changes again without confl
   expect(late.problems).toEqual([]);
 });
 
-test('a lease for each write costs concurrent queries, and the end of the leases none', async () => {
+test('a lease for each write costs concurrent queries, and its end costs none', async () => {
   etcd.stopNodes();
   const queries = { all: 0, open: 0, mostOpen: 0 };
   const grantedTime = async (id: string) => {

@@ -52,7 +52,7 @@ test('a connection that carries a backlog or a snapshot is not delayed', async (
   expect(await countPauses({ gapMs: 1, sizeBytes: 8_000 })).toBe(0);
 });
 
-test('chunks that are buffered already are joined without delay, if they come one by one', async () => {
+test('buffered chunks are joined without delay, even if they come one by one', async () => {
   const readStop = vi.fn();
   const stream = new Readable({ objectMode: true, read() {} });
   const session = { socket: { bytesRead: 0, _handle: { readStop } } };
