@@ -1,4 +1,4 @@
-import { words } from '../advice/wording.ts';
+import { runOn, words } from '../advice/wording.ts';
 import type { ClusterSummary, Peer } from '../facts.ts';
 import { joinWithAnd } from '../join-with-and.ts';
 import { isToLeave, leftOnRequest } from '../membership/size.ts';
@@ -299,13 +299,22 @@ function waitForOthersData(facts: LifecycleFacts): Decision | null {
   const damaged = decideOnDamage(facts, 'this node has no data');
   if (damaged !== null) return damaged;
   const names = joinWithAnd(holders.map(({ name }) => name));
-  const has = `${names} ${holders.length === 1 ? 'has' : 'have'} data from a cluster`;
+  const unchecked = holders.filter(
+    ({ data, status }) => data === 'unknown' && status !== 'running',
+  );
+  const verb = holders.length === 1 ? 'has' : 'have';
+  const has = `${names} ${unchecked.length > 0 ? 'may have' : verb} data from a cluster`;
   const wait = {
     kind: 'wait',
     rule: 'S2',
     facts: cite(facts, { dataHolders: namesOf(holders) }),
   } as const;
-  if (isQuorumUnrecoverable(facts, holders)) {
+  const isUnrecoverable = isQuorumUnrecoverable(facts, holders);
+  const toRepair = unchecked.filter(({ liveness }) => liveness === 'alive');
+  if (toRepair.length === holders.length || (toRepair.length > 0 && isUnrecoverable)) {
+    return { ...wait, ...adviceOnUncheckedDisks(toRepair) };
+  }
+  if (isUnrecoverable) {
     const members = holders.filter(({ wasRemoved }) => !wasRemoved);
     const on = (members.length === 0 ? holders : members).map(({ name }) => name);
     const reason =
@@ -329,6 +338,16 @@ function waitForOthersData(facts: LifecycleFacts): Decision | null {
   }
   const start = takeAction('start-members', `Start ${namesOf(absent)}.`);
   return { ...wait, reason, ...(absent.length > 0 && { remedies: [start] }) };
+}
+
+/** S1: such a disk may be empty or have the newest data, so it is too early for a recovery. */
+function adviceOnUncheckedDisks(peers: readonly Peer[]) {
+  const on = peers.map(({ name }) => name);
+  const text = words`${runOn(on, 'status')} to see why, and mount, repair or replace the disk.`;
+  return {
+    reason: `${joinWithAnd(on)} may have data, but cannot check that now`,
+    remedies: [takeAction('repair-disk', text, on)],
+  };
 }
 
 /**

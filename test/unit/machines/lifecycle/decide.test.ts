@@ -772,6 +772,17 @@ test('S12: a new node that inherits a member’s address does not replace it imm
   );
 });
 
+test.each(['lost', 'unknown'] as const)(
+  'S1: an unchecked disk is repaired, not recovered, if the third is %s',
+  (data) => {
+    const peers = [peer('b', { data: 'unknown' }), peer('c', { data })];
+    expect(decide(lifecycleFacts({ peers }))).toMatchObject({
+      kind: 'wait',
+      remedies: [{ action: 'repair-disk', on: data === 'lost' ? ['b'] : ['b', 'c'] }],
+    });
+  },
+);
+
 test('S2: a node that waits for too few data holders says how to recover', () => {
   const holder = peer('b', { data: 'readable', clusterId: 'c1' });
   const beside = (...peers: LifecycleFacts['peers']) => decide(lifecycleFacts({ peers }));
