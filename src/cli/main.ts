@@ -19,7 +19,7 @@ const finished = isUpgradeCheck
 // An early process.exit could cut off output, so a command exits when its work is done.
 void finished.then((code) => {
   process.exitCode = code;
-  // gRPC keeps a socket open while a hung etcd does not answer, and Helm waits for this process.
+  // gRPC cannot cancel a TCP connect to an unreachable machine, and Helm waits for this process.
   if (isUpgradeCheck)
     process.stdout.write('', () => process.stderr.write('', () => process.exit()));
 });

@@ -1,4 +1,4 @@
-import { isIP } from 'node:net';
+import { isIP, type Socket } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { Etcd3, type IOptions } from 'etcd3';
 import { tlsOptionsLikeEtcd } from './tls-options.ts';
@@ -10,9 +10,15 @@ interface Internals {
 
 interface Credentials {
   /** Missing before gRPC 1.13. */
-  _createSecureConnector?: (...args: unknown[]) => {
-    readonly connectionOptions?: { servername?: string; secureContext: SecureContext };
-  };
+  _createSecureConnector?: (...args: unknown[]) => Connector;
+}
+
+/** Gets each TCP connection to one address, and adds TLS if that is used. */
+interface Connector {
+  readonly connectionOptions?: { servername?: string; secureContext: SecureContext };
+  connect(socket: Socket): Promise<{ readonly socket: Socket }>;
+  /** Called when no channel uses the address any more. */
+  destroy(): void;
 }
 
 /**
@@ -41,6 +47,7 @@ export function createClient(options: IOptions): Etcd3 {
   }
   credentials._createSecureConnector = (...args) => {
     const connector = createConnector(...args);
+    closeUnansweredSockets(connector);
     const socketOptions = connector.connectionOptions;
     if (socketOptions === undefined) return connector;
     if (isIP(socketOptions.servername ?? '') !== 0) delete socketOptions.servername;
@@ -48,4 +55,28 @@ export function createClient(options: IOptions): Etcd3 {
     return connector;
   };
   return client;
+}
+
+/**
+ * gRPC closes a connection only once the TLS and HTTP/2 handshakes have finished. One to a hung
+ * etcd would stay open, and keep the process from exiting.
+ */
+function closeUnansweredSockets(connector: Connector): void {
+  const [connect, destroy] = [connector.connect.bind(connector), connector.destroy.bind(connector)];
+  let isDestroyed = false;
+  let [tcp, secured]: (Socket | undefined)[] = [];
+  connector.connect = async (socket) => {
+    // gRPC closes the socket after an error.
+    if (isDestroyed) throw new Error('The client was closed.');
+    [tcp, secured] = [socket, undefined];
+    const result = await connect(socket);
+    secured = result.socket;
+    return result;
+  };
+  connector.destroy = () => {
+    isDestroyed = true;
+    // A connection on which etcd has answered may still have calls to finish.
+    if (!secured?.bytesRead) (secured ?? tcp)?.destroy();
+    destroy();
+  };
 }
