@@ -1,7 +1,7 @@
 import type { StateValue } from 'xstate';
 import { type ChartName, charts } from './index.ts';
 import { currentId, currentValue, releasedId, releasedValue } from './renamed-states.ts';
-import { leavesOf } from './state-path.ts';
+import { leavesOf, statePath } from './state-path.ts';
 
 /**
  * Programs read the state in `status --json`, in the `e2d_state` metric and in event logs, so its
@@ -86,6 +86,14 @@ export function publicState(stateOf: (chart: ChartName) => StateValue): StateVal
     const isShadowed = part === sharedIdleState && valueAt(whole, inPublic) !== undefined;
     return part === undefined || isShadowed ? whole : withValueAt(whole, inPublic, part);
   }, releasedStateOf('node'));
+}
+
+/** Returns the ids of the innermost active states that the public state leaves out. */
+export function unreportedLeaves(stateOf: (chart: ChartName) => StateValue): readonly string[] {
+  return unreportedStates.flatMap((state) => {
+    const [chart] = state.split('.') as [ChartName];
+    return leavesOf(`${chart}.${statePath(stateOf(chart))}`).filter((id) => isWithin(id, state));
+  });
 }
 
 /** Returns the state that one chart is in when the node has this public state. */

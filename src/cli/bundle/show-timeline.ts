@@ -1,5 +1,6 @@
 import { formatDuration } from '../../base/config/durations.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
+import type { ReplayedStep } from '../../node/event-log/replay/run-fold.ts';
 import type { TimelineEntry } from '../../node/event-log/replay/timeline.ts';
 import { chunked } from '../replay/output.ts';
 import { type RunVerdict, replayTimeline } from '../replay/pass.ts';
@@ -25,9 +26,9 @@ export async function showTimeline(
     for (const line of warnings.takeUntil(wallMs)) lines.add(line);
     isInRange = true;
   };
-  const visit = (entry: TimelineEntry, _: unknown, before: string | null) => {
+  const visit = (entry: TimelineEntry, step: ReplayedStep | null, before: string | null) => {
     addWarningsUntil(entry.wallMs);
-    if (isTransition(entry, before)) lines.add(stateLine(entry, before));
+    if (isTransition(entry, before, step)) lines.add(stateLine(entry, before, step));
     if (entry.isKilledAfter) lines.add(killedLine(entry, null));
   };
   try {

@@ -1,7 +1,10 @@
 import { largest } from '../../../machines/largest.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
+import { unreportedLeaves } from '../../../machines/state-names.ts';
 import { eventName } from '../../node/event-log/replay/describe-event.ts';
 import { describeEffect } from '../../node/event-log/replay/divergence.ts';
+import type { ReplayedStep } from '../../node/event-log/replay/run-fold.ts';
 import { changeOf } from '../../node/event-log/replay/state-paths.ts';
 import type { NamedRun, TimelineEntry } from '../../node/event-log/replay/timeline.ts';
 
@@ -25,19 +28,39 @@ interface Layout {
   readonly cuts: boolean;
 }
 
+/** Null if the entry could not be replayed. */
+type Replayed = Pick<ReplayedStep, 'before' | 'snapshot'> | null;
+
+/** Returns the change of the states that event logs do not record, or null if there is none. */
+function unrecordedChange(step: Replayed) {
+  if (step === null || step.before?.value === step.snapshot.value) return null;
+  const leavesIn = (snapshot: NodeSnapshot | null) =>
+    snapshot === null ? [] : unreportedLeaves((chart) => snapshot.charts[chart].value);
+  const [from, to] = [leavesIn(step.before), leavesIn(step.snapshot)];
+  return from.join() === to.join() ? null : { from, to };
+}
+
 /** Checks whether an entry gets a line: the state changed, or it has an effect with a reason. */
-export function isTransition({ entry }: TimelineEntry, before: string | null): boolean {
-  return before !== entry.state || entry.effects.some((effect) => reasonOf(effect) !== null);
+export function isTransition(
+  { entry }: TimelineEntry,
+  before: string | null,
+  step: Replayed,
+): boolean {
+  return (
+    before !== entry.state ||
+    unrecordedChange(step) !== null ||
+    entry.effects.some((effect) => reasonOf(effect) !== null)
+  );
 }
 
 /** Returns a formatter for transitions. `columns` is the terminal width, or null without one. */
 export function stateLines(
   runs: readonly NamedRun[],
   columns: number | null,
-): (instant: TimelineEntry, before: string | null) => string {
+): (instant: TimelineEntry, before: string | null, step: Replayed) => string {
   const layout = layoutFor(runs, columns);
-  return (instant, before) => {
-    const cells = cellsOf(instant, before, layout);
+  return (instant, before, step) => {
+    const cells = cellsOf(instant, before, step, layout);
     const line = layout.widths
       .map(([column, width]) => fitToWidth(cells[column], width, layout.cuts))
       .join(' ')
@@ -53,7 +76,8 @@ export function killedLine({ run, wallMs }: TimelineEntry, columns: number | nul
 }
 
 /** The JSON form of one transition. */
-export function stateRecord(instant: TimelineEntry, before: string | null): object {
+export function stateRecord(instant: TimelineEntry, before: string | null, step: Replayed): object {
+  const otherStates = unrecordedChange(step);
   const { run, entry, wallMs, isKilledAfter } = instant;
   return {
     time: new Date(wallMs).toISOString(),
@@ -63,6 +87,7 @@ export function stateRecord(instant: TimelineEntry, before: string | null): obje
     event: entry.event.type,
     from: before,
     to: entry.state,
+    ...(otherStates && { otherStates }),
     effects: entry.effects.map((effect) => ({ ...kindAndId(effect), reason: reasonOf(effect) })),
     ...(isKilledAfter && { killedAfter: true }),
   };
@@ -103,9 +128,16 @@ function layoutFor(runs: readonly NamedRun[], columns: number | null): Layout {
 function cellsOf(
   { run, entry, wallMs }: TimelineEntry,
   before: string | null,
+  step: Replayed,
   layout: Layout,
 ): Cells {
-  const { from, to } = changeOf(before, entry.state);
+  const others = unrecordedChange(step);
+  const inParallel = (state: string, leaves: readonly string[] = []) =>
+    `(${[state, ...leaves].join(' ')})`;
+  const { from, to } = changeOf(
+    inParallel(before ?? '', others?.from),
+    inParallel(entry.state, others?.to),
+  );
   const isNarrow = layout.cuts && !layout.widths.some(([column]) => column === 'reason');
   const left = from === '' || isNarrow ? '' : `${from} `;
   return {

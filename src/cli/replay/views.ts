@@ -86,10 +86,12 @@ async function states(context: ViewContext): Promise<readonly RunVerdict[]> {
   const columns = process.stdout.isTTY === true ? process.stdout.columns : null;
   const line = stateLines(timeline.runs, columns);
   const lines = chunked(out);
-  const visit = (instant: TimelineEntry, _: unknown, before: string | null) => {
-    if (!isTransition(instant, before) && !instant.isKilledAfter) return;
+  const visit = (instant: TimelineEntry, step: ReplayedStep | null, before: string | null) => {
+    if (!isTransition(instant, before, step) && !instant.isKilledAfter) return;
     lines.add(
-      asJson ? JSON.stringify(stateRecord(instant, before)) : sanitizeLines(line(instant, before)),
+      asJson
+        ? JSON.stringify(stateRecord(instant, before, step))
+        : sanitizeLines(line(instant, before, step)),
     );
     if (instant.isKilledAfter && !asJson) lines.add(killedLine(instant, columns));
   };

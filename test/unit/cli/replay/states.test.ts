@@ -1,7 +1,8 @@
-import { describe, expect, test } from 'vitest';
-import { isTransition, stateLines } from '../../../../src/cli/replay/states.ts';
+import { assert, describe, expect, test } from 'vitest';
+import { isTransition, stateLines, stateRecord } from '../../../../src/cli/replay/states.ts';
 import { moment, resolvePosition } from '../../../../src/cli/replay/timeline-position.ts';
 import type { Timeline, TimelineEntry } from '../../../../src/node/event-log/replay/timeline.ts';
+import { following, installedRead } from '../../../support/installed-etcd-walks.ts';
 import { removalRun } from '../../node/event-log/replay/recorded-run.ts';
 
 const { header, entries } = removalRun();
@@ -20,7 +21,7 @@ function linesAt(columns: number | null): string[] {
   return nodes.flatMap(({ label }) => {
     let before: string | null = null;
     return timelineEntries(label).flatMap((instant) => {
-      const lines = isTransition(instant, before) ? [line(instant, before)] : [];
+      const lines = isTransition(instant, before, null) ? [line(instant, before, null)] : [];
       before = instant.entry.state;
       return lines;
     });
@@ -41,6 +42,23 @@ describe('transition lines', () => {
     const [first, , third] = linesAt(40);
     expect(first).toBe('10:00:00 a           1 → preparing');
     expect(third).toBe('10:00:00 a           3 → member.etcd.up…');
+  });
+
+  test('include the states that the log does not record', () => {
+    const run = following();
+    const step = { before: run.snapshot, snapshot: run.send(installedRead().brief).snapshot };
+    const instant = timelineEntries('a').findLast(({ entry }) => entry.effects.length === 0);
+    assert(instant);
+    const { state } = instant.entry;
+    expect(isTransition(instant, state, null)).toBe(false);
+    expect(isTransition(instant, state, step)).toBe(true);
+    expect(stateLines(nodes, null)(instant, state, step)).toContain(
+      'installed-etcd.version.watching → installed-etcd.version.comparing',
+    );
+    expect(stateRecord(instant, state, step)).toMatchObject({
+      to: state,
+      otherStates: { to: expect.arrayContaining(['installed-etcd.active.version.comparing']) },
+    });
   });
 
   test('are not truncated without a terminal', () => {
