@@ -55,7 +55,7 @@ export function renderOverTime(usage: UsageOverTime): string[] {
       ? ['', 'Likely writers are hints from managedFields: clients choose their own names.']
       : []),
     ...(usage.hasForgottenKeys
-      ? ['Very many keys were deleted. One that was created again may show too few writes.']
+      ? ['Very many keys were written. One that was quiet for a while may show too few writes.']
       : []),
   ];
 }

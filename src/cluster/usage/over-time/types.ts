@@ -15,8 +15,8 @@ export interface UsageOverTime {
   /** The 100 with the most writes, those first. */
   readonly busiestKeys: readonly KeyActivity[];
   /**
-   * True if so many keys were deleted that the least written ones were forgotten, to save memory.
-   * One that was created again counts from then on. The total and the timeline are still exact.
+   * True if so many keys were written that the least written ones were forgotten, to save memory.
+   * One that was written again counts from then on. The total and the timeline are still exact.
    */
   readonly hasForgottenKeys: boolean;
   /** Oldest first. The buckets adjoin, and together span the period. */

@@ -16,8 +16,8 @@ import type { Activity, UsageOverTime } from './types.ts';
 const [maxGroups, maxKeys] = [1_000, 100];
 /** Clients choose their names, so there can be any number. A new one replaces the rarest. */
 const maxWriters = 50;
-/** Kubernetes gives every Event a new key, so a long period has many more keys than etcd holds. */
-const defaultMaxDeletedKeys = 100_000;
+/** How many existing keys, and how many deleted ones, have counts of their own. */
+const defaultMaxCountedKeys = 100_000;
 
 export interface Counts {
   writes: number;
@@ -33,34 +33,34 @@ interface Tally extends Counts {
 interface GroupTally extends Tally {
   readonly name: string;
   readonly kind: Tally | null;
+  /** The bucket of the last write, the group, its kind and the total. Its keys share this list. */
+  sums: readonly Counts[];
 }
 
 interface KeyTally extends Tally {
   readonly group: GroupTally;
+  managers: LastManagers | null;
+  /** True while the growth lacks the key's size from before this span. */
+  lacksEarlierSize: boolean;
 }
 
-interface LiveKey {
-  readonly bytes: number;
-  readonly managers: LastManagers | null;
-}
-
-/** Counts writes in total, for each group and for each key. It keeps no values. */
+/** Counts writes in total, for each group and for the busiest keys. It keeps no values. */
 export class WriteCounter {
   readonly #grouping: Grouping;
-  readonly #maxDeletedKeys: number;
+  readonly #maxCountedKeys: number;
   readonly #total = emptyTally();
   readonly #groups = new Map<string, GroupTally>();
   readonly #kinds = new Map<string, Tally>();
   readonly #keys = new Map<string, KeyTally>();
-  /** The keys that were written in this span, and still exist. */
-  readonly #live = new Map<string, LiveKey>();
+  /** The sizes of the keys that were written in this span, and still exist. */
+  readonly #live = new Map<string, number>();
   /** The keys from before this span, with the counts whose growth lacks their earlier size. */
   readonly #replaced = new Map<string, readonly Counts[]>();
   #hasForgottenKeys = false;
 
-  constructor(grouping: Grouping, maxDeletedKeys = defaultMaxDeletedKeys) {
+  constructor(grouping: Grouping, maxCountedKeys = defaultMaxCountedKeys) {
     this.#grouping = grouping;
-    this.#maxDeletedKeys = maxDeletedKeys;
+    this.#maxCountedKeys = maxCountedKeys;
   }
 
   /** Takes every write of a span in order, and also adds it to `bucket`. */
@@ -69,27 +69,30 @@ export class WriteCounter {
     const tally = this.#tallyOf(key);
     if (tally === null) return;
     const before = this.#live.get(key);
-    const after =
-      event.kind === 'put'
-        ? { bytes: key.length + event.value.length, managers: lastManagersOf(event.value) }
-        : null;
+    const after = event.kind === 'put' ? key.length + event.value.length : null;
     if (after === null) this.#live.delete(key);
     else this.#live.set(key, after);
-    const tallies = [tally, tally.group, this.#total];
-    if (tally.group.kind !== null) tallies.push(tally.group.kind);
-    const all = [bucket].concat(tallies);
-    if (before === undefined && !createsKey(event)) this.#replaced.set(key, all);
-    for (const counts of all) {
-      counts.writes += 1;
-      counts.writtenBytes += after?.bytes ?? key.length;
-      counts.growthBytes += (after?.bytes ?? 0) - (before?.bytes ?? 0);
+    const { group } = tally;
+    const parents = group.kind === null ? [group, this.#total] : [group, group.kind, this.#total];
+    if (group.sums[0] !== bucket) group.sums = [bucket].concat(parents);
+    if (before === undefined && !createsKey(event)) {
+      this.#replaced.set(key, group.sums);
+      tally.lacksEarlierSize = true;
     }
-    const writer = likelyWriter(after?.managers ?? null, before?.managers ?? null, seen);
-    for (const one of tallies) {
+    for (const counts of [tally, ...group.sums]) {
+      counts.writes += 1;
+      counts.writtenBytes += after ?? key.length;
+      counts.growthBytes += (after ?? 0) - (before ?? 0);
+    }
+    const managers = event.kind === 'put' ? lastManagersOf(event.value) : null;
+    const writer = likelyWriter(managers, before === undefined ? null : tally.managers, seen);
+    tally.managers = managers;
+    for (const one of [tally, ...parents]) {
       if (after === null) one.deletions += 1;
       if (writer !== null) addWriter(one, writer);
     }
-    if (this.#keys.size > this.#live.size + this.#maxDeletedKeys) this.#forgetDeletedKeys();
+    const limit = Math.min(this.#live.size, this.#maxCountedKeys) + this.#maxCountedKeys;
+    if (this.#keys.size > limit) this.#forgetQuietKeys();
   }
 
   /** Completes the growth. `readSizes` returns the lengths of values before the first write. */
@@ -100,7 +103,10 @@ export class WriteCounter {
     for (const [key, valueBytes] of await readSizes([...this.#replaced.keys()])) {
       for (const counts of this.#replaced.get(key) ?? [])
         counts.growthBytes -= key.length + valueBytes;
+      const tally = this.#keys.get(key);
+      if (tally?.lacksEarlierSize) tally.growthBytes -= key.length + valueBytes;
     }
+    for (const tally of this.#keys.values()) tally.lacksEarlierSize = false;
     this.#replaced.clear();
   }
 
@@ -134,9 +140,19 @@ export class WriteCounter {
       ...emptyTally(),
       name: groupName(found),
       kind: found.kind === null ? null : this.#kindTally(found.kind),
+      sums: [],
     };
     // A literal takes much less memory than a spread, and there is one for each key.
-    const tally = { writes: 0, deletions: 0, writtenBytes: 0, growthBytes: 0, writers: [], group };
+    const tally = {
+      writes: 0,
+      deletions: 0,
+      writtenBytes: 0,
+      growthBytes: 0,
+      writers: [],
+      group,
+      managers: null,
+      lacksEarlierSize: false,
+    };
     this.#groups.set(found.prefix, group);
     this.#keys.set(key, tally);
     return tally;
@@ -148,18 +164,20 @@ export class WriteCounter {
     return tally;
   }
 
-  /** Keeps only the busier half of the limit, so that this runs rarely. */
-  #forgetDeletedKeys(): void {
-    const forget = <T extends Tally>(
+  /** Keeps deleted keys only up to half of their limit, so that this runs rarely. */
+  #forgetQuietKeys(): void {
+    const keep = <T extends Tally>(
+      count: number,
       all: Map<string, T>,
-      isGone: (one: [string, T]) => boolean,
+      isAmong: (entry: [string, T]) => boolean,
     ) => {
-      const gone = busiest([...all].filter(isGone), Infinity);
-      for (const [name] of gone.slice(this.#maxDeletedKeys / 2)) all.delete(name);
+      for (const [name] of busiest([...all].filter(isAmong), Infinity).slice(count))
+        all.delete(name);
     };
-    forget(this.#keys, ([key]) => !this.#live.has(key));
+    keep(this.#maxCountedKeys, this.#keys, ([key]) => this.#live.has(key));
+    keep(this.#maxCountedKeys / 2, this.#keys, ([key]) => !this.#live.has(key));
     const inUse = new Set([...this.#keys.values()].map(({ group }) => group));
-    forget(this.#groups, ([, group]) => !inUse.has(group));
+    keep(this.#maxCountedKeys / 2, this.#groups, ([, group]) => !inUse.has(group));
     this.#hasForgottenKeys = true;
   }
 }

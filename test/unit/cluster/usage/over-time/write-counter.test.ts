@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { StoredEvent } from '../../../../../machines/backup/change-log-segments.ts';
 import { parentsOf } from '../../../../../src/cluster/usage/group-key.ts';
 import { WriteCounter } from '../../../../../src/cluster/usage/over-time/write-counter.ts';
 import { del } from '../../../cli/snapshot/stored-history.ts';
@@ -28,6 +29,26 @@ test('forgets deleted keys beyond its limit, but neither live nor busy ones', as
   expect(busiestKeys.at(-1)).toMatchObject({ key: '/live', writes: 1 });
   expect(busiestKeys.length).toBeLessThanOrEqual(11);
   expect(groups.length).toBeLessThanOrEqual(16);
+});
+
+test('limits the counts of existing keys too, and keeps the growth exact', async () => {
+  const counter = new WriteCounter(grouping, 10);
+  const keys = Array.from({ length: 1_000 }, (_, index) => `/app/${index}`);
+  const round = (eventsOf: (key: string) => StoredEvent[]) => {
+    const bucket = { writes: 0, writtenBytes: 0, growthBytes: 0 };
+    for (const event of keys.flatMap(eventsOf)) counter.add(event, seen, bucket);
+    return bucket;
+  };
+  const first = round((key) => [del(key), putOf(key, '123')]);
+  const second = round((key) => [putOf(key, '1234'), putOf('/app/999', '1234')]);
+  await counter.endSpan(async (wanted) => new Map(wanted.map((key) => [key, 1])));
+  const { groups, busiestKeys } = counter.result();
+  expect([first.growthBytes, second.growthBytes]).toEqual([2_000, 1_000]);
+  expect(groups).toMatchObject([{ name: '/app/', writes: 4_000, growthBytes: 3_000 }]);
+  expect(busiestKeys[0]?.key).toBe('/app/999');
+  expect(busiestKeys.length).toBeLessThanOrEqual(20);
+  // A key that was forgotten counts only the second round.
+  expect(new Set(busiestKeys.map(({ growthBytes }) => growthBytes))).toEqual(new Set([1, 3]));
 });
 
 test('finds the main writer among any number of names', () => {
