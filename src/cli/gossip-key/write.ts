@@ -1,6 +1,6 @@
-import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { writeNewFile } from '../../base/files/new-file.ts';
 import type { GossipKey } from '../../cluster/peers/gossip-key.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag } from '../own-flags.ts';
@@ -19,7 +19,7 @@ export async function writeGossipKey(key: GossipKey, invocation: Invocation): Pr
   }
   const path = resolve(output);
   try {
-    await writeFile(path, text, { flag: 'wx', mode: 0o600, flush: true });
+    await writeNewFile(path, text);
   } catch (cause) {
     throw new E2dError(`Cannot write the gossip key to ${path}: ${textOf(cause)}.`, {
       code: 'E2D_OUTPUT_FILE',

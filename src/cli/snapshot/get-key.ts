@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer';
-import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
+import { writeNewFile } from '../../base/files/new-file.ts';
 import { isWritten, type PlannedKey } from '../../cluster/restore-keys/key-plan.ts';
 import { readKey } from '../../cluster/restore-keys/last-value.ts';
 import { planOneKey } from '../../cluster/restore-keys/plan-one-key.ts';
@@ -87,7 +87,7 @@ async function saveOutput(
   const output = commandFlag('output', invocation) as string | undefined;
   if (output === undefined) return false;
   const path = resolve(environment.cwd, output);
-  await writeFile(path, content, { mode: 0o600, flag: 'wx' }).catch((cause: unknown) => {
+  await writeNewFile(path, content).catch((cause: unknown) => {
     throw new E2dError(`Cannot write ${path}: ${textOf(cause)}.`, {
       code: 'E2D_OUTPUT_FILE',
       remedy: 'Use a new file name in an existing directory.',

@@ -1,6 +1,6 @@
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { open, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { openFileStore } from '../../../../src/adapters/object-stores/directory/store.ts';
 import { requirePlan } from '../../../../src/cluster/backup/change-log/follow-plan.ts';
 import { BackupReader } from '../../../../src/cluster/backup/listing/backup-reader.ts';
@@ -183,7 +183,12 @@ test('get-key and diff show Kubernetes objects as YAML, without the data of Secr
   expect((await call('get-key', 'web', '--yaml')).out).toMatch(/^apiVersion: v1\nkind: Service\n/);
   expect((await call('get-key', 'db')).out).toBe(`${secret('bmV3')}\n`);
   const file = join(store, 'db.yaml');
+  const handle = await open(store);
+  const sync = vi.spyOn(Object.getPrototypeOf(handle), 'sync');
+  onTestFinished(() => sync.mockRestore());
+  await handle.close();
   await call('get-key', 'db', '--yaml', '--output', file);
+  expect(sync, 'the file and its directory are flushed').toHaveBeenCalledTimes(2);
   expect(await readFile(file, 'utf8')).toContain('password: <hidden>');
   const diff = async (...flags: readonly string[]) =>
     (await call('diff', '11', '13', ...flags)).out;
