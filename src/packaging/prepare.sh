@@ -7,7 +7,7 @@ exec 1>&2
 # It sets the second variable while it prepares such a clone.
 if [ "${npm_config_global:-}" = true ] && [ -n "${_PACOTE_NO_PREPARE_:-}" ]; then
   echo 'npm cannot install e2d globally from a git URL. Build a tarball, and install that:'
-  echo "  npm pack '$_PACOTE_NO_PREPARE_'"
+  echo "  npm pack '$_PACOTE_NO_PREPARE_' --allow-git=all"
   echo '  npm install --global ./e2d-*.tgz'
   exit 1
 fi

@@ -10,15 +10,25 @@ fail() {
   printf '%s\n' "$* To use another directory, set CACHE_DIRECTORY." >&2
   exit 1
 }
-if [ ! -d "$place" ]; then
+# Cache cleaners delete single files. No name in the list has a space or a wildcard.
+is_complete() {
+  [ -f "$place/.files" ] || return 1
+  for file in $(tail -n +1 "$place/.files"); do [ -e "$place/$file" ] || return 1; done
+}
+if ! is_complete; then
   half=$place.$$
   trap 'rm -rf "$half"' EXIT
   trap 'exit 1' HUP INT TERM
-  if ! { mkdir -p "$half" && tail -n +LINES "$0" | tar -xz -C "$half" && sync -f "$half"; }; then
+  if ! { mkdir -p "$half" && tail -n +LINES "$0" | tar -xzv -C "$half" > "$half/.files" &&
+    sync -f "$half"; }; then
     fail "Cannot unpack e2d into $cache. It must be writable, and have about 200 MB free."
   fi
-  # If two first runs race, the first to finish wins.
-  mv -T "$half" "$place" 2> /dev/null || rm -rf "$half"
+  # Only what is missing moves, because another run may already use the rest.
+  for file in '' $(tail -n +1 "$half/.files") .files; do
+    [ -e "$place/$file" ] || mv -T "$half/$file" "$place/$file" 2> /dev/null || :
+  done
+  rm -rf "$half"
+  is_complete || fail "Cannot run e2d: $place is incomplete. Delete it, and try again."
   trap - EXIT HUP INT TERM
   # Remove other versions after a week, unless an etcd or e2d is still running from them. The
   # cache is shared, so match only the names that this script creates.
@@ -28,7 +38,6 @@ if [ ! -d "$place" ]; then
       grep -qF "/${old##*/}/" || rm -rf "$old"
   done
 fi
-[ -f "$place/node" ] || fail "Cannot run e2d: $place is incomplete. Delete it, and try again."
 [ -x "$place/node" ] || fail "Cannot run e2d from $place. Check that it is not mounted with noexec."
 export PATH="$place/etcd:$PATH"
 # A symlink with this name replaces etcd-manager's own tool.

@@ -28,7 +28,7 @@ must_fail() {
 publish() { PATH=$here/mock:$PATH "$here/../../src/packaging/release/publish.sh" "$release"; }
 on_machine() { "$here/on-machine.sh" "$stand_ins" "$work/$1" "$2"; }
 
-step 'A publication that fails halfway shows no release, and can be repeated'
+step 'A publication that fails shows no release, and can be repeated'
 mkdir -p "$MOCK_GH_DIRECTORY"
 serve_files "$work/www" 8080
 must_fail 'connection refused' publish

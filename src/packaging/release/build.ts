@@ -15,7 +15,7 @@ import { run } from './command.ts';
 import { buildImage, pullBase } from './image.ts';
 import { copyChart, deploymentFiles, installScript } from './named-files.ts';
 import { releaseNotes } from './notes.ts';
-import { type Plan, planRelease } from './plan.ts';
+import { type Plan, planRelease, usage } from './plan.ts';
 
 const report = (line: string) => process.stderr.write(`${line}\n`);
 const sha256Of = (path: string) => createHash('sha256').update(readFileSync(path)).digest('hex');
@@ -102,6 +102,11 @@ async function buildRelease(plan: Plan, work: string, output: string): Promise<v
       .map(([name, value]) => `${name}=${value}\n`)
       .join(''),
   });
+}
+
+if (process.argv.includes('--help') || process.argv.includes('-h')) {
+  process.stdout.write(usage);
+  process.exit();
 }
 
 let plan: Plan | undefined;

@@ -18,6 +18,9 @@ export function run([binary = '', ...args]: readonly string[], options: Options 
     maxBuffer: 2 ** 26,
   });
   if (status === 0) return stdout.trim();
+  if (error !== undefined && 'code' in error && error.code === 'ENOENT') {
+    throw new Error(`${binary} is not on the PATH. Install it, and try again.`);
+  }
   const cause = error?.message ?? signal ?? `exit code ${status}`;
   throw new Error(`"${[binary, ...args].join(' ')}" failed: ${cause}\n${stdout ?? ''}`.trim());
 }

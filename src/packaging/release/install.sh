@@ -53,7 +53,11 @@ main() {
   [ "${actual%% *}" = "$expected" ] ||
     fail "the download is corrupt or not authentic. Its SHA-256 is ${actual%% *}, not $expected."
   chmod 0755 "$work/e2d"
-  version=$(CACHE_DIRECTORY=$work "$work/e2d" version) ||
+  # This unpacks the binary for its first start. An unusable cache is only a warning, because
+  # another user, such as that of a service, may be the one to run e2d.
+  has_cache=true
+  version=$("$work/e2d" version 2> "$work/error") || has_cache=false
+  $has_cache || version=$(CACHE_DIRECTORY=$work "$work/e2d" version) ||
     fail "the binary does not run here. $directory needs about 300 MB free, and must not be" \
       'mounted with noexec. The machine needs glibc 2.28 or later, libstdc++, tar and gzip.'
   mv -fT "$work/e2d" "$directory/e2d"
@@ -63,6 +67,7 @@ main() {
     *":$directory:"*) ;;
     *) echo "Add it to your PATH: export PATH=\"$directory:\$PATH\"" ;;
   esac
+  $has_cache || echo "Warning: this user cannot run e2d yet. $(cat "$work/error")" >&2
 }
 
 main "$@"

@@ -32,6 +32,17 @@ const options = {
   'stand-in-base': { type: 'string' },
 } as const;
 
+export const usage = `Usage: npm run release -- --repository URL --registry NAME
+
+Builds this commit into dist/release, and publishes nothing. Needs buildah, skopeo, Helm and
+dpkg-deb. See docs/development/release.md.
+
+  --repository URL       The repository, such as https://github.com/OWNER/e2d
+  --registry NAME        The registry for the image and the chart, such as ghcr.io/OWNER
+  --stand-ins URL        For a rehearsal: the server that has Node.js and etcd
+  --stand-in-base IMAGE  For a rehearsal: the base image
+`;
+
 const versioned = z.object({ version: z.string() });
 /** An image tag cannot contain the `+` of build metadata. */
 const releaseVersion = /^\d+\.\d+\.\d+(-[\da-z]+([.-][\da-z]+)*)?$/;

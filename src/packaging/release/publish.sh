@@ -36,6 +36,26 @@ if grep -qxF "$tag draft=false" <<< "$releases"; then
   refuse "$tag is already published, so nothing is left to do. To change it, release a new version."
 fi
 
+inspect_flags=() copy_flags=() helm_flags=()
+if is_loopback "$image"; then
+  inspect_flags=(--tls-verify=false) copy_flags=(--dest-tls-verify=false) helm_flags=(--plain-http)
+fi
+errors=$(mktemp)
+trap 'rm -f "$errors"' EXIT
+# Prints nothing if the registry says that it lacks this version, and fails if it does not say.
+manifest_of() {
+  skopeo inspect --raw --retry-times 3 "${inspect_flags[@]}" "docker://$1:$version" 2> "$errors" ||
+    grep -qiE '(manifest|name) unknown' "$errors" ||
+    { echo "Cannot check whether $1:$version exists: $(< "$errors")" >&2 && return 1; }
+}
+pushed_image=$(manifest_of "$image")
+pushed_chart=$(manifest_of "${chart#oci://}")
+chart_file=files/e2d-chart-$version.tgz
+chart_sum=$(sha256sum < "$chart_file")
+taken="already has another build of $version, which users may have pulled. Release a new version."
+[[ ! $pushed_image || $pushed_image == "$(< image/manifest.json)" ]] || refuse "$image $taken"
+[[ ! $pushed_chart || $pushed_chart == *"sha256:${chart_sum%% *}"* ]] || refuse "$chart $taken"
+
 # Assets of an earlier attempt may come from another build.
 if grep -qxF "$tag draft=true" <<< "$releases"; then release delete "$tag" --yes; fi
 prerelease=false
@@ -45,11 +65,9 @@ mapfile -t files < <(sed -E 's|^[0-9a-f]+ .|files/|' files/SHA256SUMS)
 release create "$tag" --draft --verify-tag --prerelease="$prerelease" --title "e2d $version" \
   --notes-file notes.md "${files[@]}" files/SHA256SUMS
 
-skopeo_flags=() helm_flags=()
-if is_loopback "$image"; then skopeo_flags=(--dest-tls-verify=false) helm_flags=(--plain-http); fi
-skopeo copy --all --preserve-digests --retry-times 3 "${skopeo_flags[@]}" \
+[[ $pushed_image ]] || skopeo copy --all --preserve-digests --retry-times 3 "${copy_flags[@]}" \
   dir:image "docker://$image:$version"
-helm push "${helm_flags[@]}" "files/e2d-chart-$version.tgz" "${chart%/*}"
+[[ $pushed_chart ]] || helm push "${helm_flags[@]}" "$chart_file" "${chart%/*}"
 
 # By default, GitHub would make a patch for an older version the one that install.sh installs.
 highest=$(printf '%s\n' "$releases" "$tag draft=false" |

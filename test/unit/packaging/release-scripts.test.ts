@@ -20,6 +20,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { writeFiles } from '../../../src/packaging/program.ts';
 import { fetchNode } from '../../../src/packaging/release/archives.ts';
+import { run as runTool } from '../../../src/packaging/release/command.ts';
 import { installScript } from '../../../src/packaging/release/named-files.ts';
 import { projectDirectory, readProjectFile } from '../../architecture/project-files.ts';
 
@@ -68,7 +69,8 @@ describe('the launcher of the single binary', () => {
 
   beforeEach(() => {
     mock('node', 'echo "ran $2"');
-    const archive = execFileSync('tar', ['-cz', '-C', join(home, 'mocks'), 'node']);
+    writeFiles(home, { 'mocks/program/main.js': 'main' });
+    const archive = execFileSync('tar', ['-cz', '-C', join(home, 'mocks'), '.']);
     const script = readProjectFile('src/packaging/unpack.sh');
     const head = script
       .replace('e2d-DIGEST', place)
@@ -92,6 +94,21 @@ describe('the launcher of the single binary', () => {
     expect(cached()).toEqual([place, recent, ...directories, ...files].sort());
   });
 
+  test.each(['program/main.js', 'program', '.files'])(
+    'puts back only a deleted %s, once',
+    async (path) => {
+      const inodeOfNode = () => statSync(join(home, '.cache', place, 'node')).ino;
+      await launch();
+      const inode = inodeOfNode();
+      rmSync(join(home, '.cache', place, path), { recursive: true });
+      expect(await launch()).toEqual({ code: 0, output: 'ran version\n' });
+      expect(read(`.cache/${place}/program/main.js`)).toBe('main');
+      expect([inodeOfNode(), cached()]).toEqual([inode, [place]]);
+      mock('tar', 'exit 2');
+      expect((await launch()).code).toBe(0);
+    },
+  );
+
   test.each([
     ['fails', 'exit 2', 'Cannot unpack e2d into'],
     ['is interrupted', 'kill -TERM $PPID', ''],
@@ -103,7 +120,7 @@ describe('the launcher of the single binary', () => {
 
   test.each([
     ['set CACHE_DIRECTORY', '.cache'],
-    [`${place} is incomplete`, `.cache/${place}/other`],
+    [`${place} is incomplete`, `.cache/${place}/program`],
     ['noexec', `.cache/${place}/node`],
   ])('says "%s" if the cache is unusable', async (message, file) => {
     writeFiles(home, { [file]: '' });
@@ -144,6 +161,17 @@ describe('the install script', () => {
       output: expect.stringContaining(`export PATH="${home}/new dir/bin:$PATH"`),
     });
     expect(read('new dir/bin/e2d')).toBe(binaryFor('amd64'));
+  });
+
+  test("unpacks into the user's cache, or warns that it cannot", async () => {
+    const binary = '#!/bin/sh\nmkdir -p "$(printenv CACHE_DIRECTORY || echo ~/.cache)/unpacked"\n';
+    await prepare({ built: () => binary });
+    writeFiles(home, { '.cache': '' });
+    const install = () => run('sh', 'install.sh');
+    expect(await install()).toEqual({ code: 0, output: expect.stringMatching(/Warning.*\.cache/) });
+    rmSync(join(home, '.cache'));
+    expect(await install()).toEqual({ code: 0, output: expect.not.stringContaining('Warning') });
+    expect(readdirSync(join(home, '.cache'))).toEqual(['unpacked']);
   });
 
   test('refuses a target that is a directory', async () => {
@@ -196,8 +224,23 @@ test('the build refuses a Node.js archive that differs from the list of checksum
   );
 });
 
+test('the build has help, and names a missing tool', async () => {
+  const build = `${projectDirectory}src/packaging/release/build.ts`;
+  const help = await run(`${projectDirectory}node_modules/.bin/tsx`, build, '--help');
+  expect(help).toEqual({ code: 0, output: expect.stringContaining('--registry NAME') });
+  expect(() => runTool(['buildah'], { env: { PATH: home } })).toThrow('buildah is not on the PATH');
+}, 60_000);
+
+test('the documented npm commands fetch nothing that npm 12 refuses by default', () => {
+  const page = readProjectFile('docs/install.md');
+  expect(page).not.toMatch(/npm (install|pack) (git\+|[^`\n]*https:)/);
+});
+
 describe('publishing', () => {
   const publish = () => run(`${projectDirectory}src/packaging/release/publish.sh`, 'release');
+
+  const push = 'echo "$*" >> "$HOME/pushed"';
+  const missing = 'echo manifest unknown >&2; exit 1';
 
   function prepare(version: string): void {
     const fields = [
@@ -208,10 +251,30 @@ describe('publishing', () => {
       'release.env': `${fields.join('\n')}\n`,
       'image/manifest.json': 'list',
       'files/binary': 'binary',
+      [`files/e2d-chart-${version}.tgz`]: 'chart',
       'files/SHA256SUMS': `${sha256Of('binary')}  binary\n`,
     });
-    for (const name of ['skopeo', 'helm']) mock(name, 'echo "$*" >> "$HOME/pushed"');
+    mock('helm', push);
+    mockRegistry({});
   }
+
+  /** Takes the commands that answer a request for each manifest. */
+  function mockRegistry({ image = missing, chart = missing }): void {
+    mock('skopeo', `case $* in copy*) ${push} ;; */charts/*) ${chart} ;; *) ${image} ;; esac`);
+  }
+
+  test.each([
+    ['another image', 2, { image: 'echo other' }],
+    ['another chart', 2, { chart: `echo sha256:${sha256Of('other')}` }],
+    ['an outage', 1, { chart: 'echo connection refused >&2; exit 1' }],
+    ['this build', 0, { image: 'printf list', chart: `echo [sha256:${sha256Of('chart')}]` }],
+  ])('pushes nothing if the registry has %s, and exits with %i', async (_, code, registry) => {
+    prepare('1.2.3');
+    mockRegistry(registry);
+    expect((await publish()).code).toBe(code);
+    expect(existsSync(join(home, 'pushed'))).toBe(false);
+    expect(read('github/calls').includes('create')).toBe(code === 0);
+  });
 
   test.each([
     ['1.2.3', false],
