@@ -25,7 +25,7 @@ export async function inSession(
 ): Promise<number> {
   const environment = realHostEnvironment();
   const onTolerated = (problem: ToleratedProblem) => {
-    if (!(problem.option in command.flags)) return;
+    if (!(problem.option in command.flags) && problem.option !== 'NODE_OPTIONS') return;
     terminal.err(`Warning: ${sanitize(toleratedWarning(problem))}\n`);
   };
   const request = { help: helpOf(command), flags, isOfNode: !namesExternalEtcd({ flags }) };

@@ -50,7 +50,13 @@ export async function openConnections(
   if (config.login === undefined) return { ...(await connect(config, deps, {})), login: null };
   const login = new PasswordLogin(config.login);
   const loginOptions = { login: config.login, onLogin: login.onLogin };
-  return { ...(await connect(config, deps, loginOptions)), login };
+  const connections = await connect(config, deps, loginOptions);
+  const fileWatch = login.watchFile(systemClock, deps.log);
+  const stop = () => {
+    fileWatch.stop();
+    connections.stop();
+  };
+  return { ...connections, login, stop };
 }
 
 async function connect(

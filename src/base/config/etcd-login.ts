@@ -11,13 +11,20 @@ import type { MutableFindings } from './raw-values.ts';
 import { reportUnreadable } from './tls-files.ts';
 import { type Origins, optionLabel } from './values.ts';
 
+interface LoginContext {
+  readonly environment: HostEnvironment;
+  readonly findings: MutableFindings;
+  /** Given when a node starts. It then watches the file, and warns for as long as that is wrong. */
+  readonly start?: { readonly hasData: boolean };
+}
+
 /** Checks `--etcd-user` and its password file. The password itself is not kept (S20). */
 export function decideLogin(
   { 'etcd-user': user, 'etcd-password-file': file, 'initial-auth': isInitial }: OptionValues,
   origins: Origins,
-  context: { readonly environment: HostEnvironment; readonly findings: MutableFindings },
+  context: LoginContext,
 ): Pick<NodeConfig, 'login'> {
-  const { environment, findings } = context;
+  const { environment, findings, start } = context;
   const [userLabel, fileLabel] = [
     optionLabel('etcd-user', origins),
     optionLabel('etcd-password-file', origins),
@@ -35,9 +42,12 @@ export function decideLogin(
     return {};
   }
   const passwordFile = resolve(environment.cwd, file);
+  const login = { user, passwordFile, ...(isInitial && { isInitial }) };
+  // etcd serves its clients without e2d's password.
+  if (start?.hasData) return { login };
   try {
     const [password] = passwordsIn(decodeText(environment.readFile(passwordFile)));
-    const problem = isInitial ? newPasswordProblem(password) : null;
+    const problem = isInitial && start === undefined ? newPasswordProblem(password) : null;
     if (problem !== null) {
       findings.tolerated.push({
         option: 'etcd-password-file',
@@ -50,5 +60,5 @@ export function decideLogin(
       findings.missing.push(`${fileLabel} "${passwordFile}" cannot be used: ${textOf(error)}.`);
     } else reportUnreadable(fileLabel, passwordFile, context);
   }
-  return { login: { user, passwordFile, ...(isInitial && { isInitial }) } };
+  return { login };
 }

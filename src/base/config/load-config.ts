@@ -10,7 +10,7 @@ import type { HostEnvironment } from './host-environment.ts';
 import { decideListeners } from './listeners.ts';
 import { type LoadedOptions, loadOptions } from './load-options.ts';
 import type { Endpoint, NodeConfig } from './node-config.ts';
-import { hasNodeData } from './node-data.ts';
+import { hasEtcdData, hasNodeData } from './node-data.ts';
 import type { OptionValues } from './options.ts';
 import { controlSocketOf, type Paths, resolvePaths, socketPathFits } from './paths.ts';
 import {
@@ -58,24 +58,27 @@ export async function loadConfig(
   const { config, values, findings, earlyWarnings } = await examineConfig(
     commandLine,
     environment,
-    tlsUse,
+    { ...tlsUse, isStart: isNewNode !== undefined },
   );
   const { tolerated, missing } = findings;
   // S7: such a node can neither join nor restore, so it would serve an empty second cluster.
   const mayCreateSecondCluster =
-    missing.length === 0 &&
     values['required-cluster-size'] === 1 &&
     values['snapshot-backup-url'] === undefined &&
-    tolerated.some(({ mayHideCluster }) => mayHideCluster) &&
+    tolerated.some(({ mayHideCluster }) => mayHideCluster);
+  const isNewNodeRefused =
+    missing.length === 0 &&
+    (mayCreateSecondCluster || tolerated.some(({ stopsNewNode }) => stopsNewNode)) &&
     (await isNewNode?.(resolvePaths(values, environment)));
   // A tolerated problem may explain a fatal one, so the error lists both.
-  const refused =
-    isStrict || mayCreateSecondCluster || findings.problems.length > 0 ? tolerated : [];
+  const refused = isStrict || isNewNodeRefused || findings.problems.length > 0 ? tolerated : [];
   const problems = [...refused.map(({ problem }) => problem), ...findings.problems];
   throwOnConfigProblems({ problems, missing, warnings: earlyWarnings }, help);
   if (config === null) throw new Error('no listen address was found, but no problem was reported');
   return { ...config, warnings: [...tolerated.map(toleratedWarning), ...config.warnings] };
 }
+
+type ConfigUse = TlsUse & { readonly isStart?: boolean };
 
 export interface ExaminedConfig extends LoadedOptions {
   /** Null if the config file or the node's addresses are missing. Invalid values have defaults. */
@@ -91,7 +94,7 @@ export interface ExaminedConfig extends LoadedOptions {
 export async function examineConfig(
   commandLine: CommandLine,
   environment: HostEnvironment,
-  tlsUse: TlsUse = {},
+  use: ConfigUse = {},
 ): Promise<ExaminedConfig> {
   const findings = createFindings(commandLine);
   const { given, hidesFileLocation = false } = commandLine;
@@ -103,20 +106,23 @@ export async function examineConfig(
   const earlyWarnings = [...findings.warnings];
   // Rules across options can be checked only once all options are known.
   const isComplete = findings.missing.length === 0;
-  const config = isComplete
-    ? await decideConfig(options, { ...tlsUse, environment, findings })
-    : null;
+  const config = isComplete ? await decideConfig(options, { ...use, environment, findings }) : null;
   return { ...options, config, findings, earlyWarnings, isComplete };
 }
 
 async function decideConfig(
   { values, origins }: LoadedOptions,
-  context: TlsUse & { readonly environment: HostEnvironment; readonly findings: MutableFindings },
+  context: ConfigUse & {
+    readonly environment: HostEnvironment;
+    readonly findings: MutableFindings;
+  },
 ): Promise<NodeConfig | null> {
   const { environment, findings } = context;
   checkRules(values, origins, findings);
   const security = decideTls(values, origins, context);
-  const login = decideLogin(values, origins, context);
+  const paths = resolvePaths(values, environment);
+  const start = context.isStart && !values.observe && { hasData: hasEtcdData(paths, environment) };
+  const login = decideLogin(values, origins, { ...context, ...(start && { start }) });
   const snapshots = await withScheduleInterval(
     decideSnapshots(values, environment),
     origins,
@@ -132,7 +138,6 @@ async function decideConfig(
     { values, origins, environment, tls, listeners },
     findings,
   );
-  const paths = resolvePaths(values, environment);
   reportLongSocketPath(paths, origins, findings);
   checkShadow(values, paths, findings);
   checkWalDir(walDirOf(values, environment), paths, {

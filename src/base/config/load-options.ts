@@ -4,6 +4,7 @@ import { decodeText, TooLarge } from '../files/text.ts';
 import { type ChosenFile, chooseConfigFile } from './choose-config-file.ts';
 import type { HostEnvironment } from './host-environment.ts';
 import { hasNodeData } from './node-data.ts';
+import { codeGenerationProblem } from './node-runtime.ts';
 import type { OptionValues } from './options.ts';
 import { resolvePaths } from './paths.ts';
 import {
@@ -35,6 +36,8 @@ export async function loadOptions(
   environment: HostEnvironment,
   { findings, isOfNode, hidesFileLocation = false }: LoadRequest,
 ): Promise<LoadedOptions> {
+  const runtimeProblem = codeGenerationProblem();
+  if (runtimeProblem !== null) findings.tolerated.push(runtimeProblem);
   const variables = fromVariables(environment.env, findings);
   const chosen = chooseConfigFile({ flags, variables }, findings);
   const shouldRead = chosen !== null && (isOfNode || !chosen.isOwn);

@@ -39,6 +39,8 @@ export interface ToleratedProblem {
   readonly effect: string;
   /** Set if a command could act on the wrong node or backups because of it. */
   readonly stopsCommands?: true;
+  /** Set if only a member that already has data is of any use with it. */
+  readonly stopsNewNode?: true;
   /** Set if it may be the reason why a node has no peers and no backup store. */
   readonly mayHideCluster?: boolean;
 }

@@ -3,6 +3,7 @@ import { progressLines } from '../../adapters/etcd/binaries/progress-lines.ts';
 import { throwOnConfigProblems } from '../../base/config/bad-config.ts';
 import { realHostEnvironment } from '../../base/config/host-environment.ts';
 import { httpOf, loadValues, loggingOf } from '../../base/config/load-config.ts';
+import { codeGenerationProblem } from '../../base/config/node-runtime.ts';
 import { controlSocketOf, resolvePaths, socketPathFits } from '../../base/config/paths.ts';
 import { createFindings } from '../../base/config/raw-values.ts';
 import { withScheduleInterval } from '../../base/config/schedule.ts';
@@ -47,6 +48,8 @@ async function loadBackupConfig(invocation: Invocation) {
   const help = helpOf(command);
   const environment = realHostEnvironment();
   const values = await loadValues({ help, flags, isOfNode: false }, environment);
+  const runtimeProblem = codeGenerationProblem();
+  if (runtimeProblem !== null) throw usageError(runtimeProblem.problem, invocation);
   const { urls, clientCertFile, credentials } = externalEtcdOf(invocation, { values, environment });
   if (values['snapshot-backup-url'] === undefined) {
     throw usageError('--snapshot-backup-url is required.', invocation);

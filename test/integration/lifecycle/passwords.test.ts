@@ -153,6 +153,16 @@ test('commands log in, and name a wrong password', async () => {
   await succeeds('snapshot', 'verify', snapshotId, ...store.shelf.access);
 });
 
+test('a member with data starts etcd although its password file is empty', async () => {
+  await last.killBoth();
+  saved('e2d', '');
+  last.start();
+  await reports(last, /Cannot use the password file/);
+  await until('etcd runs', async () => last.etcdPids.length === 1);
+  saved('e2d', passwords.old);
+  await isWhole();
+});
+
 test('S1: a wrong password is reported and replaces nothing, until it is corrected', async () => {
   const before = await isWhole();
   await admin.changePassword('e2d', passwords.new);

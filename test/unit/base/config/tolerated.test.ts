@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { loadValues } from '../../../../src/base/config/load-config.ts';
 import { loadNodeConfig } from '../../../../src/cli/load-node-config.ts';
 import {
@@ -195,5 +195,37 @@ describe('a file with CR line endings, which released versions read as one comme
     const member = identityIn('/srv/data', { peerUrl: 'https://10.0.0.5:2380' });
     const world = worldOf(withCr(`${tls.join('\n')}\nnmae: a`), { ...member, ...readableTlsFiles });
     expect(await refusal(world)).toMatch(/nmae in \S+:7 is not an option/);
+  });
+});
+
+describe('when a node starts', () => {
+  const login = 'etcd-user: e2d\netcd-password-file: /password\ninitial-auth: true';
+  const asMember = { isNewNode: async () => false };
+
+  test.each<Record<string, string>>([{}, { '/password': '' }, { '/password': 'a\n'.repeat(9) }])(
+    'the password file %j stops it only if it has no data',
+    async (file) => {
+      const member = worldOf(login, { ...file, '/srv/data/member': '' });
+      expect(await load(member, asMember)).toMatchObject({ login: { user: 'e2d' }, warnings: [] });
+      expect(await refusal(member)).toContain('/password');
+      const lostDisk = worldOf(login, { ...file, ...identityIn('/srv/data') });
+      await expect(load(lostDisk, asMember)).rejects.toMatchObject({ code: 'E2D_NOT_READY' });
+    },
+  );
+
+  test('a long password leaves no permanent warning', async () => {
+    const world = worldOf(login, { '/password': 'a'.repeat(73) });
+    expect(await toleratedMistake(world)).toContain('72 bytes');
+    expect((await load(world, asMember)).warnings).toEqual([]);
+  });
+
+  test('a Node.js without code generation stops it only if it is new', async () => {
+    const construct = () => {
+      throw new EvalError('Code generation from strings disallowed for this context');
+    };
+    vi.stubGlobal('Function', new Proxy(Function, { construct }));
+    onTestFinished(() => void vi.unstubAllGlobals());
+    expect((await load({}, asMember)).warnings).toEqual([expect.stringContaining('NODE_OPTIONS')]);
+    expect(await refusal({}, { isNewNode: async () => true })).toContain('NODE_OPTIONS');
   });
 });
