@@ -1,5 +1,5 @@
 import { changeLogIsEnabled } from '../../../../machines/backup/change-log.ts';
-import { clockToleranceMs } from '../../../../machines/backup/planner/clock-periods.ts';
+import { clockToleranceMs } from '../../../../machines/backup/planner/timestamps.ts';
 import { noNodeHasKey, standsInForLeader } from '../../../../machines/backup/responsibility.ts';
 import type { NodeContext } from '../../../../machines/context.ts';
 import { largest } from '../../../../machines/largest.ts';
