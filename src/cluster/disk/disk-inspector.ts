@@ -38,8 +38,8 @@ import {
   findPreviousDataDir,
   furthestLogPosition,
   type MarkerLocation,
-  markerPathOf,
   readMachineMarker,
+  readOwnMarker,
 } from './machine-marker.ts';
 import { findMissingDisk } from './missing-disk.ts';
 import type { WalPlacement } from './wal-placement.ts';
@@ -76,9 +76,8 @@ export function diskInspector(
   async function compareWithMarker(hostCheck: HostCheck): Promise<HostCheck> {
     const { data, stamp: fingerprint } = hostCheck;
     if (data.kind === 'none') {
-      const { reach: highWaterMark = null, store = null } =
-        (await readMachineMarker(location)) ?? {};
-      const rememberedIn = (await markerPathOf(location)) ?? '';
+      const { mark, path: rememberedIn = '' } = (await readOwnMarker(location)) ?? {};
+      const { reach: highWaterMark = null, store = null } = mark ?? {};
       const backup = store?.newest && { storeUrl: store.url, rememberedIn };
       const annotated = { ...data, ...(backup ? { backup } : {}) };
       if (highWaterMark === null)

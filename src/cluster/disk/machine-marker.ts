@@ -129,42 +129,43 @@ const emptyMarker = {
  * rewritten.
  */
 export async function readMachineMarker(location: MarkerLocation): Promise<MachineMarker | null> {
-  return readMarkerAt(await markerPathOf(location), location);
+  return (await readOwnMarker(location))?.mark ?? null;
 }
 
-async function readMarkerAt(
-  path: string | null,
-  { dataDir }: MarkerLocation,
-): Promise<MachineMarker | null> {
-  if (path === null) return null;
-  const marker = parseMarker(await readSmallFile(path));
-  if (marker !== null) return marker;
-  if (await hasMember(dataDir)) return null;
-  throw new E2dError(`The marker file ${path} is damaged.`, {
+/** Like `readMachineMarker`, with the marker's path. */
+export async function readOwnMarker(location: MarkerLocation): Promise<FoundMarker | null> {
+  const { dataDir } = location;
+  const found = await findMarker(location);
+  if (found === null || found.mark !== null || (await hasMember(dataDir))) return found;
+  throw new E2dError(`The marker file ${found.path} is damaged.`, {
     code: 'E2D_MARK_DAMAGED',
     remedy: `put the data back in ${dataDir}, or delete the marker file if there was no data`,
   });
 }
 
-/**
- * Returns the path of a node's marker, or null. This is called every second, so it reads all of the
- * machine's markers only if none matches the node's own name and port.
- */
 export async function markerPathOf(location: MarkerLocation): Promise<string | null> {
+  return (await findMarker(location))?.path ?? null;
+}
+
+/**
+ * This is called every second, so it reads all of the machine's markers only if none matches the
+ * node's own name and port.
+ */
+async function findMarker(location: MarkerLocation): Promise<FoundMarker | null> {
   const dataDir = await realPathOf(location.dataDir);
   const foundByName = await markersByName(location, dataDir);
   const isOwnMarker = ({ mark }: FoundMarker) => matchesPort(mark, location.peerUrl);
   const [ownMarker] = foundByName
     .filter(isOwnMarker)
     .sort((a, b) => writeCountOf(b) - writeCountOf(a));
-  if (ownMarker !== undefined) return ownMarker.path;
+  if (ownMarker !== undefined) return ownMarker;
   const foundByDataDir = (await readAllMarkers(location.env)).filter(
     ({ mark }) => mark.dataDir === dataDir,
   );
   const renamed = foundByDataDir.find(isOwnMarker);
-  if (renamed !== undefined) return renamed.path;
-  for (const { path, mark } of [...foundByName, ...foundByDataDir])
-    if (!(await belongsToOtherNode(mark, location))) return path;
+  if (renamed !== undefined) return renamed;
+  for (const found of [...foundByName, ...foundByDataDir])
+    if (!(await belongsToOtherNode(found.mark, location))) return found;
   return null;
 }
 
@@ -333,8 +334,7 @@ export function writeMachineMarker(location: MarkerLocation, changes: Changes): 
 
 async function updateMarker(location: MarkerLocation, changes: Changes): Promise<string> {
   const dataDir = await realPathOf(location.dataDir);
-  const previousPath = await markerPathOf(location);
-  const before = await readMarkerAt(previousPath, location);
+  const { path: previousPath = null, mark: before = null } = (await readOwnMarker(location)) ?? {};
   const peerUrl = before?.peerUrl ?? location.peerUrl ?? null;
   const marker: MachineMarker = { ...emptyMarker, ...before, peerUrl, ...changes, dataDir };
   if (previousPath !== null && JSON.stringify(before) === JSON.stringify(marker))

@@ -17,9 +17,9 @@ import {
   type FoundMarker,
   type MachineMarker,
   type MarkerLocation,
-  markerPathOf,
   readAllMarkers,
   readMachineMarker,
+  readOwnMarker,
   writeMachineMarker,
 } from './machine-marker.ts';
 
@@ -40,12 +40,8 @@ export async function findMissingDisk(
   path: string,
   location: MarkerLocation,
 ): Promise<MissingDisk | null> {
-  const marker = await readMachineMarker(location);
-  const markerPath = marker && (await markerPathOf(location));
-  return findMissingDiskByMarkers(
-    path,
-    marker && markerPath ? [{ mark: marker, path: markerPath }] : [],
-  );
+  const found = await readOwnMarker(location);
+  return findMissingDiskByMarkers(path, found?.mark ? [{ ...found, mark: found.mark }] : []);
 }
 
 /**

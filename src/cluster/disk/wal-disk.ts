@@ -20,8 +20,8 @@ import { isFile } from '../../base/files/exists.ts';
 import { isAtOrAbove, realPathOf } from '../../base/files/mounts.ts';
 import {
   type MarkerLocation,
-  markerPathOf,
   readMachineMarker,
+  readOwnMarker,
   writeMachineMarker,
 } from './machine-marker.ts';
 import { diskOf, findMissingDiskByMarkers, type MissingDisk } from './missing-disk.ts';
@@ -38,8 +38,8 @@ export async function findWalDiskProblem(
   dirs: MemberDirs,
   location: MarkerLocation,
 ): Promise<MissingDisk | null> {
-  const [mark, path] = [(await readMachineMarker(location))?.walDisk, await markerPathOf(location)];
-  const markers = mark && path ? [{ mark, path }] : [];
+  const found = await readOwnMarker(location);
+  const markers = found?.mark?.walDisk ? [{ ...found, mark: found.mark.walDisk }] : [];
   for (const directory of await walDirsOf(dirs)) {
     const missing = await findMissingDiskByMarkers(directory, markers, 'disks');
     if (missing !== null) return missing;

@@ -129,9 +129,10 @@ export async function findEtcd(dataDir: string): Promise<FoundEtcd | null> {
     // Other managers configure etcd entirely through environment variables.
     const started = (await readStartedFlags(pid).catch(() => null)) ?? startedFlags(args, []);
     const given = started.get('data-dir');
-    if (given === undefined || (await identifyProcess(pid)) === null) continue;
+    if (given === undefined) continue;
     const path = resolve((await readProcessLink(pid, 'cwd')) ?? '/', given);
     if ((await realpath(path).catch(() => path)) !== wanted) continue;
+    if ((await identifyProcess(pid)) === null) continue;
     return { pid, name: started.get('name') ?? null, args };
   }
   return null;
