@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { warningsOfKind } from '../../machines/status-warning.ts';
 import type { EndpointPool } from '../adapters/etcd/client/endpoint-pool.ts';
+import { discardedEnds } from '../adapters/etcd/e2d-keys/discarded-ends.ts';
 import { nodeProcesses } from '../adapters/etcd/process/node-processes.ts';
 import type { RunningEtcd } from '../adapters/etcd/process/running-etcd.ts';
 import type { Clock } from '../base/clock/clock.ts';
@@ -51,11 +52,6 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
   const disk = realDiskHost(config, { ...deps, ...diskParts, chosen: selector });
   const onProgress = (message: string) => log.info(message);
   const staging = new RestoreStaging({ dataDir, clock, binaries, onProgress });
-  const backedUpTo = async (lineage: string) =>
-    (snapshots && backup?.restorableUpTo(() => snapshots.open(), lineage)) ?? null;
-  const isUndone = async (name: string) =>
-    (snapshots && backup?.isUndonePoint(() => snapshots.open(), name)) ?? false;
-  const receipts = new ReceiptManager({ stateDir, clock, onProblem: warn, backedUpTo, isUndone });
   const backup = config.snapshots && (await import('./backup-code.ts'));
   const runs = backup && new backup.LocalRuns(config.urls.clientAdvertise, newRunId);
   const snapshots: StoreManager | null =
@@ -70,6 +66,7 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
       onProblem: throttledLogger((message) => log.warn({ rule: 'S19' }, message), clock),
       onOtherCluster: (warning) => log.warn({ rule: 'S33' }, `An operator is needed: ${warning}.`),
     });
+  const receipts = receiptManagerOf(config, deps, snapshots, backup);
   const source = await copySourceOf(config, selector);
   const onRunning = ({ record }: RunningEtcd) => {
     certificates?.noteStarted(record.authorities ?? null);
@@ -159,5 +156,24 @@ async function copySourceOf({ restoreFrom }: NodeConfig, selector: EtcdSelector)
   const { CopySource } = await import('../cluster/restore/copy-source.ts');
   return new CopySource(restoreFrom, {
     etcdVersion: async (signal) => (await selector.get(signal)).version,
+  });
+}
+
+function receiptManagerOf(
+  config: NodeConfig,
+  { clock, log, endpoints }: RealHostDeps,
+  snapshots: StoreManager | null,
+  backup: typeof import('./backup-code.ts') | null,
+): ReceiptManager {
+  return new ReceiptManager({
+    stateDir: config.stateDir,
+    clock,
+    onProblem: (message) => log.warn(message),
+    ends: discardedEnds(() => endpoints.at(config.urls.clientAdvertise)),
+    ...(snapshots &&
+      backup && {
+        backedUpTo: (lineage) => backup.restorableUpTo(() => snapshots.open(), lineage),
+        isUndone: (name) => backup.isUndonePoint(() => snapshots.open(), name),
+      }),
   });
 }

@@ -144,7 +144,7 @@ export async function expectRolledBack(
   }
   // A node whose e2d was killed may have been replaced as a member.
   const e2dEntries = Object.entries(await e2dKeys(cluster.node(0).endpoint)).filter(
-    ([key]) => !key.startsWith('/_e2d/membership/removals/'),
+    ([key]) => !key.startsWith('/_e2d/membership/removals/') && !key.startsWith('/_e2d/discarded/'),
   );
   expect(Object.fromEntries(e2dEntries)).toEqual({
     '/_e2d/cluster': expect.objectContaining({

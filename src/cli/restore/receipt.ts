@@ -46,10 +46,7 @@ function describeSafetySnapshot(receipt: RestoreReceipt): string[] {
     : ['no safety snapshot was taken'];
 }
 
-/**
- * S30: says whether the writes after the safety snapshot are in the backup too. A node can tell
- * that only of its own data: the other members may have kept quorum, and failed to upload.
- */
+/** S30: says whether the writes after the safety snapshot are in the backup too. */
 function describeLaterWrites(receipt: RestoreReceipt): string[] {
   const { node, backedUpTo, lastRevision = 0, loggedRevision } = receipt;
   const aside = 'only in the data that was moved aside';
@@ -68,10 +65,20 @@ function describeLaterWrites(receipt: RestoreReceipt): string[] {
   } else if (known === backedUpTo) {
     lines.push(`the backup has every write that reached ${node}, and ends at revision ${known}`);
   }
-  return [
-    ...lines,
-    'other members may have later writes: read their receipts before deleting data',
-  ];
+  return [...lines, ...describeOtherNodes(receipt, backedUpTo)];
+}
+
+/** The other members may have kept quorum after this one stopped, and failed to upload. */
+function describeOtherNodes({ otherNodes }: RestoreReceipt, backedUpTo: number): string[] {
+  if (otherNodes === undefined)
+    return ['other members may have later writes: read their receipts before deleting data'];
+  return otherNodes.map(({ node, loggedRevision }) => {
+    if (typeof loggedRevision !== 'number')
+      return `${node} may have later writes: read its receipt before deleting data`;
+    if (loggedRevision <= backedUpTo) return `the backup has every write that reached ${node}`;
+    const range = formatRevisionRange({ from: backedUpTo + 1, to: loggedRevision });
+    return `not backed up, and perhaps never acknowledged: ${range}, in what ${node} moved aside`;
+  });
 }
 
 /** The snapshot alone lacks the writes that etcd accepted until it stopped. */

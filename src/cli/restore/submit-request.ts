@@ -7,6 +7,7 @@ import { pause } from '../../base/clock/pause.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
 import { say } from '../../base/errors/say.ts';
 import { refused, refuseOtherLineage } from '../../cluster/recovery/refusals.ts';
+import { awaitsReports } from '../../cluster/restore/receipt.ts';
 import {
   askInspection,
   askReceipt,
@@ -135,7 +136,7 @@ export async function executeRestore(
   });
   const { cluster } = restored;
   if (order.kind === 'goBack') await awaitOtherNodes(restored, node, { timeoutMs, signal });
-  const written = await askReceipt(node, { timeoutMs, signal });
+  const written = await askFullReceipt(node, { timeoutMs, signal });
   terminal.out(
     written === null
       ? '\nDone. The node wrote no receipt; see its log for the reason.\n'
@@ -165,6 +166,25 @@ async function awaitOtherNodes(
     await pause(300, systemClock, options.signal).catch(() => undefined);
     report = await askInspection(node, options).catch(() => null);
   }
+}
+
+/** A node that is down, or runs an earlier release, never reports. */
+const reportsWaitMs = 5_000;
+
+/** Each node reports the end of its old data as soon as its restored etcd serves. */
+async function askFullReceipt(
+  node: NodeAddress,
+  options: { readonly timeoutMs: number; readonly signal: AbortSignal },
+): ReturnType<typeof askReceipt> {
+  const untilMs = systemClock.nowMs() + reportsWaitMs;
+  let written = await askReceipt(node, options);
+  while (written !== null && awaitsReports(written.receipt) && systemClock.nowMs() < untilMs) {
+    await pause(500, systemClock, options.signal).catch(() => undefined);
+    const later = await askReceipt(node, options).catch(() => null);
+    if (later === null) break;
+    written = later;
+  }
+  return written;
 }
 
 function isRestoring({ liveness, status }: InspectReport['peers'][number]): boolean {

@@ -2,9 +2,16 @@ import { undoneHistoryWarning } from '../../../machines/backup/rollbacks.ts';
 import type { TakenSnapshot } from '../../../machines/backup/snapshot-facts.ts';
 import { isOwnData, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import type { BootstrapPlan, ClusterRecord, MemberStatus } from '../../../machines/facts.ts';
+import type { discardedEnds } from '../../adapters/etcd/e2d-keys/discarded-ends.ts';
 import type { Clock } from '../../base/clock/clock.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
-import { type RestoreReceipt, readReceipt, receiptPath, writeReceipt } from './receipt.ts';
+import {
+  awaitsReports,
+  type RestoreReceipt,
+  readReceipt,
+  receiptPath,
+  writeReceipt,
+} from './receipt.ts';
 
 export interface ReceiptManagerDeps {
   readonly stateDir: string;
@@ -13,6 +20,7 @@ export interface ReceiptManagerDeps {
   readonly backedUpTo?: (lineage: string) => Promise<number | null>;
   /** Tells whether a restore point is of a history that a revert undid. */
   readonly isUndone?: (name: string) => Promise<boolean>;
+  readonly ends?: ReturnType<typeof discardedEnds>;
   /** Called if a receipt cannot be written. This does not fail the restore. */
   readonly onProblem: (message: string) => void;
 }
@@ -77,6 +85,10 @@ export class ReceiptManager {
     // S35: both histories use the same revision numbers, so a range would understate the loss.
     const isUndone = this.#warnings.includes(undoneHistoryWarning);
     const discarded = coordinator === nodeId && !isUndone ? this.#discardedRevisions : null;
+    const otherNodes = plan.members
+      .filter(({ name }) => name !== node)
+      .map(({ name }) => ({ node: name }));
+    const isShared = kind === 'goBack' && !copy && movedTo !== null && otherNodes.length > 0;
     await this.#write({
       version: 1,
       kind,
@@ -92,6 +104,7 @@ export class ReceiptManager {
       },
       ...(lastRevision !== undefined && { lastRevision }),
       ...(loggedRevision !== undefined && { loggedRevision }),
+      ...(isShared && { otherNodes }),
       ...(copy && { copy }),
       freshSnapshot: safetySnapshot?.id ?? null,
       movedAside,
@@ -119,7 +132,32 @@ export class ReceiptManager {
       before: { ...before, lineage: before.lineage ?? from },
       after: { lineage, clusterId, revision },
     };
-    await this.#write(await this.#withBackupEnd(concluded));
+    await this.#reportEnd(concluded);
+    await this.#write(await this.#withBackupEnd(await this.#withOtherEnds(concluded)));
+  }
+
+  async #reportEnd(receipt: RestoreReceipt): Promise<void> {
+    const { node, after, otherNodes, loggedRevision = null } = receipt;
+    if (otherNodes === undefined) return;
+    const { ends, onProblem } = this.#deps;
+    await ends
+      ?.write({ lineage: after.lineage, node, loggedRevision })
+      .catch((error) => onProblem(`Cannot share the restore receipt: ${textOf(error)}.`));
+  }
+
+  async #withOtherEnds(receipt: RestoreReceipt): Promise<RestoreReceipt> {
+    if (!awaitsReports(receipt)) return receipt;
+    // After an error, the receipt says which nodes have not reported.
+    const ends = await this.#deps.ends?.read(receipt.after.lineage).catch(() => []);
+    const { otherNodes: before = [] } = receipt;
+    const otherNodes = before.map((other) => {
+      const { loggedRevision } = ends?.find(({ node }) => node === other.node) ?? {};
+      const isNew = loggedRevision !== undefined && other.loggedRevision === undefined;
+      return isNew ? { ...other, loggedRevision } : other;
+    });
+    return otherNodes.every((other) => before.includes(other))
+      ? receipt
+      : { ...receipt, otherNodes };
   }
 
   /** Returns the receipt of the restore that started a lineage, and its path, or null. */
@@ -128,7 +166,7 @@ export class ReceiptManager {
     if (existing === null) return null;
     // A slow member may have stored its last writes only after the new cluster started.
     const isConcluded = existing.after.clusterId !== null;
-    const receipt = await this.#withBackupEnd(existing);
+    const receipt = await this.#withBackupEnd(await this.#withOtherEnds(existing));
     if (isConcluded && receipt !== existing) await this.#write(receipt);
     return { receipt, path: receiptPath(this.#deps.stateDir, receipt.after.lineage) };
   }

@@ -30,6 +30,13 @@ const receiptSchema = z.object({
   lastRevision: z.number().exactOptional(),
   /** The highest revision that this node's old data may have, with its WAL. Absent if unknown. */
   loggedRevision: z.number().exactOptional(),
+  /**
+   * The same for the other nodes of a rollback. A revision is absent until its node has reported,
+   * and null if that node cannot read its old data.
+   */
+  otherNodes: z
+    .array(z.object({ node: z.string(), loggedRevision: count.exactOptional() }))
+    .exactOptional(),
   /** The last revision of the replaced lineage that can be restored. Absent if it is unknown. */
   backedUpTo: z.number().exactOptional(),
   /** Set if the restored data is a copy of all keys, made for another etcd version. */
@@ -117,6 +124,11 @@ export interface SnapshotFacts {
   readonly lineage: string | null;
   readonly etcdVersion: string | null;
   readonly members: readonly string[];
+}
+
+/** Tells whether another node has yet to report the end of its old data. */
+export function awaitsReports({ otherNodes = [] }: RestoreReceipt): boolean {
+  return otherNodes.some(({ loggedRevision }) => loggedRevision === undefined);
 }
 
 /** Returns the path of a receipt. It is named after the new lineage, which is the plan ID. */

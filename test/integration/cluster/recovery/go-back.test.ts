@@ -171,6 +171,7 @@ test('"e2d restore" rolls back and undoes the rollback, and a lost disk is then 
   const receipt = await readReceipt(join(cluster.node(1).dataDir, 'e2d'), lineage);
   expect(receipt?.leftBehind?.to).toBeGreaterThanOrEqual(lastRevision);
   expect(receipt?.backedUpTo).toBe(receipt?.leftBehind?.to);
+  expect(receipt?.otherNodes).toHaveLength(2);
   expect(receipt?.loggedRevision).toBeGreaterThan(receipt?.source.revision ?? 0);
 
   const [, undoTarget = ''] = /to undo +e2d restore.* (\S+@latest)/.exec(restored.stdout) ?? [];

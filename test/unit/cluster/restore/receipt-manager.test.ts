@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { undoneHistoryWarning } from '../../../../machines/backup/rollbacks.ts';
 import type { PinnedSnapshot } from '../../../../machines/facts.ts';
+import type { EtcdEndpoint, KeyValue } from '../../../../src/adapters/etcd/client/endpoint.ts';
+import { discardedEnds } from '../../../../src/adapters/etcd/e2d-keys/discarded-ends.ts';
 import { renderReceipt } from '../../../../src/cli/restore/receipt.ts';
 import { receiptPath, writeReceipt } from '../../../../src/cluster/restore/receipt.ts';
 import { ReceiptManager } from '../../../../src/cluster/restore/receipt-manager.ts';
@@ -79,6 +81,41 @@ test.each([
   expect(text).toMatch(expected);
   expect(text.includes('has every write')).toBe(receipt.loggedRevision === 905);
   expect(text).toContain('other members may have later writes');
+});
+
+test('S30: a receipt names the writes of other nodes that were not backed up', async () => {
+  const stored: KeyValue[] = [];
+  const transact: EtcdEndpoint['transact'] = async ({ success: [operation] }) => {
+    if (operation?.kind === 'put')
+      stored.push({ ...operation, createRevision: '1', modRevision: '1' });
+    return { succeeded: true, found: [stored], revision: '1' };
+  };
+  const ends = discardedEnds(() => ({ transact }));
+  const members = ['m1', 'm2', 'm3', 'm4'].map((name) => ({ name, nodeId: name, peerUrl: name }));
+  const restoreOn = async (node: string, loggedRevision: number) => {
+    const receipts = new ReceiptManager({
+      stateDir: join(stateDir, node),
+      clock: { wallTime: () => new Date(0) },
+      backedUpTo: async () => 910,
+      ends,
+      onProblem: expect.fail,
+    });
+    const plan = { ...installed().plan, members };
+    await receipts.begin({ ...installed(), plan, node, loggedRevision });
+    await receipts.conclude(record, { clusterId: 'c1', revision: 1_000_000_800 });
+    return receipts;
+  };
+  await ends.write({ lineage: 'earlier', node: 'm4', loggedRevision: 5 });
+  const first = await restoreOn('m1', 905);
+  await restoreOn('m2', 913);
+  await restoreOn('m3', 910);
+  const { receipt, path } = (await first.read('l1')) ?? expect.unreachable();
+  expect(receipt.otherNodes).toEqual([
+    { node: 'm2', loggedRevision: 913 },
+    { node: 'm3', loggedRevision: 910 },
+    { node: 'm4' },
+  ]);
+  expect(renderReceipt(receipt, path)).toMatch(/911 to 913.* m2 .*\n.*reached m3\n.*m4 may have/);
 });
 
 test('only the coordinator records the fresh snapshot, and only for a rollback', async () => {
