@@ -6,11 +6,18 @@ import { writeFileAtomically } from '../../base/files/atomic-file.ts';
 import { nullIfMissing } from '../../base/files/missing.ts';
 import type { StoreRecord } from '../backup/listing/store-record.ts';
 
-const recordSchema = z.object({ url: z.string(), id: z.string() });
+/** It leaves out the revision, which only a restore needs, and which changes all the time. */
+const recordSchema = z.object({
+  url: z.string(),
+  id: z.string(),
+  newest: z
+    .object({ id: z.string(), lineage: z.string(), seenAt: z.string().exactOptional() })
+    .optional(),
+});
 
 /**
  * S1: keeps the backup store's ID in the state dir, so that an unmounted disk is not mistaken for
- * an empty backup store. `e2d backup` never restores, so it need not remember any snapshot.
+ * an empty backup store. The newest snapshot identifies a backup store whose marker has expired.
  */
 export function storeRecordIn(stateDir: string): Omit<StoreRecord, 'missingMount'> {
   const path = join(stateDir, 'backup-store.json');
@@ -22,7 +29,7 @@ export function storeRecordIn(stateDir: string): Omit<StoreRecord, 'missingMount
     path: async () => path,
     read,
     async write(store) {
-      const text = JSON.stringify(store && { url: store.url, id: store.id });
+      const text = JSON.stringify(store && recordSchema.parse(store));
       if (text !== JSON.stringify(await read())) await writeFileAtomically(path, text);
     },
   };
