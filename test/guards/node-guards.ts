@@ -316,6 +316,19 @@ export const nodeGuards: readonly Guard[] = [
     },
   },
   {
+    id: 'S17-busy-command',
+    rule: 'S17',
+    guard: 'a command repeats a read that timed out while it was busy itself',
+    prevents: 'On an overloaded machine, a command reports a healthy etcd as unreachable.',
+    file: 'src/adapters/etcd/client/connection.ts',
+    find: 'onlyReads ? repeatIfBusy(call) : call()',
+    without: 'call()',
+    caughtBy: {
+      file: 'test/unit/adapters/etcd/client/repeat-if-busy.test.ts',
+      test: 'S17: the attempts of',
+    },
+  },
+  {
     id: 'S17-own-standstill',
     rule: 'S17',
     guard: 'a node clears its suspicions after it has stalled',

@@ -116,8 +116,7 @@ export async function withOwnEtcd<T>(
   session: Session,
   work: (etcd: EtcdEndpoint) => Promise<T>,
 ): Promise<T> {
-  const access = await resolveEtcdAccess(invocation, session);
-  return withEndpoints(access, session, ({ own }) => work(own));
+  return withOwnCluster(invocation, session, ({ own }) => work(own));
 }
 
 /** What a command knows about the node through which it reaches the cluster. */
@@ -145,7 +144,10 @@ export async function withOwnCluster<T>(
   work: (cluster: EtcdCluster, node: EtcdAccess['node'], access: EtcdAccess) => Promise<T>,
 ): Promise<T> {
   const access = await resolveEtcdAccess(invocation, session);
-  return withEndpoints(access, session, (cluster) => work(cluster, access.node, access));
+  const options = { ...access.options, onlyReads: !writes(invocation.command) };
+  return withEndpoints({ ...access, options }, session, (cluster) =>
+    work(cluster, access.node, access),
+  );
 }
 
 async function withEndpoints<T>(
@@ -246,7 +248,7 @@ async function localEtcdAccess(
 async function externalEtcdAccess(invocation: Invocation, session: Session): Promise<EtcdAccess> {
   const { urls, files, credentials } = externalEtcdOf(invocation, session);
   const options = await credentials();
-  const pool = createEndpointPool(options);
+  const pool = createEndpointPool({ ...options, onlyReads: true });
   try {
     const bounds = { signal: session.signal };
     const endpoint = await firstWithQuorum(null, urls.map(pool.at), bounds);

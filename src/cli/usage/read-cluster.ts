@@ -1,3 +1,4 @@
+import { repeatIfBusy } from '../../adapters/etcd/client/repeat-if-busy.ts';
 import { isInContainer } from '../../base/config/container.ts';
 import { requireSpaceForFile } from '../../cluster/backup/snapshots/disk-space.ts';
 import { snapshotSourceOf } from '../../cluster/backup/snapshots/member-snapshot-source.ts';
@@ -37,7 +38,9 @@ export function readCluster<T>(context: SourceContext, read: ReadDatabase<T>): P
         const memberUrls = members.map((member) => member?.endpoint.url ?? null);
         const origin = { kind: 'cluster', name: etcd.url, isRebuilt: false } as const;
         // Some ports serve no metrics, and a negative quota turns it off.
-        const usage = await own.endpoint.quotaUsage({ signal }).catch(() => null);
+        const usage = await repeatIfBusy(() => own.endpoint.quotaUsage({ signal })).catch(
+          () => null,
+        );
         // The image's etcdctl finds its node's credentials, even while the password changes.
         const isPreset = isLocalNode && isInContainer(session.environment.env);
         const credentials = isPreset ? {} : credentialsOf(access);

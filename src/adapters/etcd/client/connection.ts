@@ -20,6 +20,7 @@ import {
 } from './etcd-error.ts';
 import { type Etcd3Vendor, loadEtcd3 } from './load-etcd3.ts';
 import { LoginSession, type SessionOptions } from './login-session.ts';
+import { repeatIfBusy } from './repeat-if-busy.ts';
 
 /** PEM data. Without `ca`, Node's default CAs are trusted. */
 export interface EndpointTls {
@@ -55,6 +56,8 @@ export interface ConnectionOptions extends Pick<SessionOptions, 'onLogin'> {
   readonly onError?: (error: EtcdError) => void;
   /** The default timeout of a call. */
   readonly timeoutMs?: number;
+  /** True if the caller never writes, so that any call may be repeated. See `repeatIfBusy`. */
+  readonly onlyReads?: boolean;
   /**
    * The cluster that must answer (S22). If another one does, a call fails with `wrong-member` and
    * is never sent. Null accepts any cluster.
@@ -129,7 +132,7 @@ export type Rpc<T> = (client: Etcd3, options: GrpcCallOptions) => Promise<T>;
 
 /**
  * The connection to one endpoint. Every call has a deadline and fails with an `EtcdError`. A call
- * is retried only if it was never sent, or was denied for lack of a login.
+ * is retried only if it was never sent, was denied for lack of a login, or under `onlyReads`.
  */
 export class Connection {
   readonly #url: string;
@@ -190,9 +193,11 @@ export class Connection {
   }
 
   #checkedCall<T>(rpc: Rpc<T>, options: CallOptions, requiresLeader: boolean): Promise<T> {
-    const { clusterId = null } = this.#options;
+    const { clusterId = null, onlyReads } = this.#options;
     const send = () => this.#call(rpc, options, requiresLeader);
-    return clusterId === null ? send() : this.#requireCluster(clusterId, options).then(send);
+    const call = () =>
+      clusterId === null ? send() : this.#requireCluster(clusterId, options).then(send);
+    return onlyReads ? repeatIfBusy(call) : call();
   }
 
   async #requireCluster(expected: ClusterId, options: CallOptions): Promise<void> {
@@ -250,8 +255,8 @@ export class Connection {
     const aborted = () => signals.some((abortSignal) => abortSignal.aborted);
     const vendor = await loadEtcd3();
     if (aborted()) throw this.#abortedError();
-    const deadline = Date.now() + timeoutMs;
     const client = this.#currentClient() ?? this.#dial(vendor);
+    const deadline = Date.now() + timeoutMs;
     try {
       const interceptors = [callInterceptor(vendor, signals, { leader: requiresLeader, token })];
       const response = await rpc(client, { deadline, interceptors });
