@@ -22,6 +22,8 @@ import {
 } from './store-error.ts';
 import {
   type ObjectResponse,
+  isLargeBody,
+  largeBodyTimeoutMs,
   type Part,
   type PartReceiver,
   resumableDownload,
@@ -140,7 +142,12 @@ export class CloudObjects implements ObjectStore {
       const begin = (attempt: Bounds) => this.#service.begin(this.#root + key, attempt);
       const upload = await this.#withRetries(begin, signal);
       const receiver: PartReceiver = {
-        send: (part) => this.#withRetries((attempt) => upload.send(part, attempt), signal),
+        send: (part) =>
+          this.#withRetries(
+            (attempt) => upload.send(part, attempt),
+            signal,
+            isLargeBody(part.bytes) ? largeBodyTimeoutMs : responseTimeoutMs,
+          ),
         discard: async (cleanup) => upload.abortUpload?.(cleanup),
       };
       await uploadInParts(source, receiver, bounds);
@@ -179,10 +186,14 @@ export class CloudObjects implements ObjectStore {
   }
 
   /** Sends a request and retries transient failures. Rejects with the library's error. */
-  #withRetries<T>(request: (bounds: Bounds) => Promise<T>, signal: AbortSignal): Promise<T> {
+  #withRetries<T>(
+    request: (bounds: Bounds) => Promise<T>,
+    signal: AbortSignal,
+    timeoutMs = responseTimeoutMs,
+  ): Promise<T> {
     const attempt = async () => {
       const { signal: attemptSignal, abort, release } = linkedTo(signal);
-      const timer = setTimeout(() => abort(new ResponseTimeoutError()), responseTimeoutMs);
+      const timer = setTimeout(() => abort(new ResponseTimeoutError()), timeoutMs);
       try {
         return await untilAborted(request({ signal: attemptSignal }), attemptSignal);
       } finally {

@@ -20,6 +20,16 @@ export interface Part {
 /** The time limit for clean-up after a failure. The caller's signal may already have aborted. */
 export const uploadCleanupTimeoutMs = 10_000;
 
+/**
+ * How long the answer to a large request may take. A proxy can accept the whole body at once, and
+ * then stay silent while it passes the body on. Sending it again would only add to that.
+ */
+export const largeBodyTimeoutMs = 120_000;
+
+export function isLargeBody(body: unknown): boolean {
+  return body instanceof Uint8Array && body.length >= MIB;
+}
+
 /** A service's side of an upload. */
 export interface PartReceiver {
   /** Called for one part at a time. The object becomes visible with the last one. */

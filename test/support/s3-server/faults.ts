@@ -14,6 +14,8 @@ export interface Fault {
 
   /** A delay before the request is handled. */
   readonly delayMs?: number;
+  /** Holds the request, without any answer, until this resolves. */
+  readonly until?: Promise<unknown>;
   /** Answers with this status instead of handling the request. */
   readonly status?: number;
   /** The error code, such as `SlowDown`. Default: S3's usual code for the status. */

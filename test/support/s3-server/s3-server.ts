@@ -126,6 +126,7 @@ function dropResponse(res: ServerResponse): void {
 }
 
 async function applyFaultBeforeHandling(fault: Fault, res: ServerResponse): Promise<void> {
+  await fault.until;
   if (fault.delayMs !== undefined) {
     const disconnected = new AbortController();
     res.once('close', () => disconnected.abort());

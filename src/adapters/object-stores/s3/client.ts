@@ -10,6 +10,7 @@ import { unusableTlsFile } from '../../../base/errors/tls-file.ts';
 import { decodePem } from '../../../base/files/pem-file.ts';
 import { readFile } from '../limited-files.ts';
 import { untilAborted } from '../retry.ts';
+import { isLargeBody, largeBodyTimeoutMs } from '../transfer.ts';
 import { credentialsOf, regionOf } from './credentials.ts';
 import { s3Error } from './errors.ts';
 import { trackPermissions } from './permissions.ts';
@@ -92,6 +93,7 @@ export async function openBucket(location: S3Location, settings: S3Settings): Pr
   const credentials = credentialsOf(location, settings, region);
   const isRenewed = credentials instanceof RenewingCredentials;
   const endpoint = settings.endpoint ?? location.endpoint;
+  const connection = { connectionTimeout: CONNECT_TIMEOUT_MS, ...(await agentsFor(settings)) };
   const s3 = new S3({
     region,
     credentials: isRenewed
@@ -107,17 +109,33 @@ export async function openBucket(location: S3Location, settings: S3Settings): Pr
     responseChecksumValidation: 'WHEN_REQUIRED',
     // `Expect: 100-continue` would open a new connection for every part.
     expectContinueHeader: false,
-    requestHandler: {
-      connectionTimeout: CONNECT_TIMEOUT_MS,
-      socketTimeout: IDLE_TIMEOUT_MS,
-      ...(await agentsFor(settings)),
-    },
+    requestHandler: { ...connection, socketTimeout: IDLE_TIMEOUT_MS },
   });
+  const requestHandler = { ...connection, socketTimeout: largeBodyTimeoutMs };
+  sendLargeBodiesThrough(() => new S3({ region, requestHandler }).config.requestHandler, s3);
   reduceResponses(s3);
   signWithoutBody(s3);
   trackPermissions(s3, region);
   if (isRenewed) credentials.watch(s3);
   return new S3Bucket(s3, location, settings);
+}
+
+type RequestHandler = S3['config']['requestHandler'];
+
+/** The SDK has one idle timeout for each HTTP handler, so a longer one needs a second handler. */
+function sendLargeBodiesThrough(create: () => RequestHandler, { config }: S3): void {
+  const usual = config.requestHandler;
+  const [handle, destroy] = [usual.handle.bind(usual), usual.destroy?.bind(usual)];
+  let patient: RequestHandler | undefined;
+  usual.handle = (request, options) => {
+    if (!isLargeBody(request.body)) return handle(request, options);
+    patient ??= create();
+    return patient.handle(request, options);
+  };
+  usual.destroy = () => {
+    destroy?.();
+    patient?.destroy?.();
+  };
 }
 
 /**

@@ -1,6 +1,6 @@
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { type AddressInfo, Socket } from 'node:net';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { openS3Store } from '../../../../src/adapters/object-stores/s3/store.ts';
 import type { Fault } from '../../../support/s3-server/s3-server.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
@@ -261,4 +261,25 @@ test.each([
   await expect(store.objects.list('', bounds())).rejects.toThrow('cannot list');
   await expect(store.single(bounds())).rejects.toThrow('cannot look for');
   await expect(store.objects.create('it', bodyOf('x'), bounds())).rejects.toThrow('cannot write');
+});
+
+test('a large body is sent once through a proxy that holds it for 42 s', async () => {
+  const { server, objects } = await start();
+  await objects.create('first', bodyOf('x'), bounds());
+  const idleTimer = vi.spyOn(Socket.prototype, 'setTimeout');
+  onTestFinished(() => idleTimer.mockRestore());
+  // Instead of waiting, this fires the client's idle timer if it would expire in that time.
+  const until = new Promise<void>((release) => {
+    idleTimer.mockImplementation(function (this: Socket, timeoutMs, onIdle) {
+      if (onIdle !== undefined) {
+        if (timeoutMs < 42_000) onIdle();
+        release();
+      }
+      return this;
+    });
+  });
+  server.faults.add({ method: 'PUT', until, times: 1 });
+  server.faults.add({ method: 'PUT', status: 403 });
+  await objects.create('large', mebibytes(2), bounds());
+  expect(await server.read('backups', 'prod/etcd/large')).toHaveLength(2 * MIB);
 });

@@ -9,11 +9,11 @@ import {
 import { textBody } from '../../../../src/adapters/object-stores/source.ts';
 import type { CloudLocation } from '../../../../src/base/config/store-url.ts';
 
-function objectsWith(read: CloudService['read']): CloudObjects {
+function objectsWith(read: CloudService['read'], send = async () => {}): CloudObjects {
   const service: CloudService = {
     page: async () => null,
     read,
-    begin: async () => ({ send: async () => undefined }),
+    begin: async () => ({ send }),
     replace: async () => undefined,
     remove: () => Promise.reject(new Error('denied')),
     failureOf: () => ({ status: 403, code: 'denied' }),
@@ -45,4 +45,17 @@ test('a download can be cancelled after its response has begun', async () => {
   const download = text(await objects.read('key', controller));
   controller.abort(new Error('cancelled'));
   await expect(download).rejects.toThrow('cancelled');
+});
+
+test('a large part may take longer than other requests', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const objects = objectsWith(
+    vi.fn(),
+    async () => void (await vi.advanceTimersByTimeAsync(90_000)),
+  );
+  const create = (bytes: number) =>
+    objects.create('key', textBody('x'.repeat(bytes)), new AbortController());
+  await expect(create(2 ** 20)).resolves.toBe(true);
+  await expect(create(1)).rejects.toThrow();
 });
