@@ -171,7 +171,7 @@ async function runChart(config: NodeConfig, run: RunContext): Promise<NodeContex
   const journal = owned.add(openEventLog(config, settings, log), (one) => one.close());
   const inspection = new Inspection(systemClock);
   const progress = new ProgressSignal(systemClock);
-  const logStep = logSteps(log, ({ snapshot }) => host.snapshots?.health.noteStep(snapshot) ?? []);
+  const logStep = logSteps(log, ({ snapshot }) => host.snapshots?.noteStep(snapshot) ?? []);
   const record = (entry: DriverEntry) => {
     journal.record(entry);
     inspection.note(entry);

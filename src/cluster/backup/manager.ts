@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import type { Observable } from 'rxjs';
+import { map, type Observable } from 'rxjs';
 import type { AliveRecord, DueAliveRecords } from '../../../machines/backup/alive-records.ts';
 import type { RestoringNodes } from '../../../machines/backup/owners.ts';
 import { snapshotsWithTests } from '../../../machines/backup/series.ts';
@@ -15,12 +15,14 @@ import type {
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { NodeContext } from '../../../machines/context.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { StoreAges } from '../../../machines/status-report.ts';
-import type { StatusWarning } from '../../../machines/status-warning.ts';
+import { type StatusWarning, warningsOfKind } from '../../../machines/status-warning.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import type { ObjectStore } from '../../adapters/object-stores/object-store.ts';
 import type { SnapshotConfig } from '../../base/config/node-config.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
+import type { LogEvent } from '../shared/log-events.ts';
 import type { BackupHost } from './backup-host.ts';
 import { ContinuityWatch } from './change-log/continuity-watch.ts';
 import { ContinuousBackup, type LogOwner } from './change-log/continuous-backup.ts';
@@ -42,7 +44,9 @@ import { StoreMemory } from './listing/store-memory.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
 import { BackupHealth } from './reports/backup-health.ts';
 import { restoreTestStatus } from './reports/restore-test-status.ts';
+import { SnapshotProgress } from './reports/snapshot-progress.ts';
 import type { BackupInputs } from './reports/snapshot-status.ts';
+import { StoreWaits } from './reports/store-waits.ts';
 import { pruneStore } from './retention/prune.ts';
 import { writeAliveRecords } from './shared-store-watch.ts';
 import type { SnapshotSchedule } from './snapshots/schedule.ts';
@@ -70,12 +74,16 @@ export class StoreManager implements SnapshotManager {
   readonly #continuity: ContinuityWatch;
   readonly #reader: DigestReader;
   readonly #taker: SnapshotTaker;
+  readonly #progress: SnapshotProgress;
+  readonly #waits: StoreWaits;
   #opening: Promise<OpenSnapshots> | null = null;
   #schedule: SnapshotSchedule | null = null;
   /** The store is read every few seconds, so problems of the previous read are not logged again. */
   #loggedProblems: readonly string[] = [];
   #underTestId: string | null = null;
   #reads = 0;
+  /** Whether the last upload of changes that the chart saw has failed. */
+  #hasUploadFailed = false;
 
   constructor(deps: ManagerDeps) {
     this.#deps = deps;
@@ -89,7 +97,10 @@ export class StoreManager implements SnapshotManager {
     this.#reader = reader;
     this.#continuousBackup = changes;
     const compare = this.compare.bind(this);
-    this.#taker = new SnapshotTaker({ ...deps, open, memory, changes, reader, compare, onTaken });
+    this.#progress = new SnapshotProgress(deps.clock);
+    this.#waits = new StoreWaits(deps.clock);
+    const parts = { memory, changes, reader, progress: this.#progress };
+    this.#taker = new SnapshotTaker({ ...deps, ...parts, open, compare, onTaken });
     const forks = new ForkWatch({ ...deps, onFork: (id) => changes.noteFork(id) });
     this.#continuity = new ContinuityWatch(
       deps.clock,
@@ -112,8 +123,10 @@ export class StoreManager implements SnapshotManager {
   /** Opens the backup store, or returns the open one. After a failure, the next call retries. */
   async open(): Promise<OpenSnapshots> {
     const { config, record, onProblem } = this.#deps;
-    this.#opening ??= this.#deps.openSnapshots(config, (url) =>
-      storeIdentityVerifier({ url, record, onProblem }),
+    this.#opening ??= this.#deps.openSnapshots(
+      config,
+      (url) => storeIdentityVerifier({ url, record, onProblem }),
+      (objects) => this.#waits.watch(objects),
     );
     try {
       return await this.#opening;
@@ -136,7 +149,16 @@ export class StoreManager implements SnapshotManager {
   }
 
   warnings(): readonly StatusWarning[] {
-    return this.#watch.warnings();
+    return [...this.#watch.warnings(), ...warningsOfKind('backup-store', [this.#waits.warning()])];
+  }
+
+  /** Called on each step of the chart. Returns what is to be logged about the backup. */
+  noteStep(snapshot: NodeSnapshot): readonly LogEvent[] {
+    return [
+      ...this.#waits.logEvents(),
+      ...this.#progress.logEvents(),
+      ...this.health.noteStep(snapshot),
+    ];
   }
 
   statusInputs(context: NodeContext): BackupInputs & { readonly storeAges: StoreAges } {
@@ -277,16 +299,29 @@ export class StoreManager implements SnapshotManager {
   }
 
   followChanges(snapshotId: string, endpoint: EtcdEndpoint): Observable<FollowedChanges> {
-    return this.#continuousBackup.follow({ snapshotId, endpoint });
+    // S24: a backfill or a reconnect may upload the changes that failed. The chart would then
+    // report the failure, and take snapshots instead, until the next write. So it uploads again.
+    return this.#continuousBackup
+      .follow({ snapshotId, endpoint })
+      .pipe(map((changes) => (this.#hasUploadFailed ? { ...changes, waits: true } : changes)));
   }
 
   async storeChanges(
     signal: AbortSignal,
     { areLast, owner }: { readonly areLast: boolean; readonly owner?: LogOwner | undefined },
   ): Promise<StoredChanges | null> {
-    if (!areLast) return this.#continuousBackup.store(signal);
+    if (!areLast) return this.#upload(signal);
     await this.#expireListing();
     return this.#continuousBackup.storeLast(signal, owner);
+  }
+
+  #upload(signal: AbortSignal): Promise<StoredChanges | null> {
+    const uploading = this.#continuousBackup.store(signal);
+    const note = (hasFailed: boolean) => () => {
+      if (!signal.aborted) this.#hasUploadFailed = hasFailed;
+    };
+    uploading.then(note(false), note(true));
+    return uploading;
   }
 
   /** S34: since this node stopped following its change log, another may have begun to encrypt. */
@@ -329,11 +364,12 @@ export class StoreManager implements SnapshotManager {
     });
     this.#taker.lockedCount = report.locked.length;
     for (const { id, reason } of report.failed) onProblem(`Cannot remove ${id}: ${reason}`);
+    const failure = report.removed.length === 0 ? report.failed[0] : undefined;
     return {
       atMs: clock.nowMs(),
       kept: report.plan.verdicts.filter(({ keep }) => keep).length,
       removed: report.removed.length,
-      refusal: report.plan.refusal,
+      refusal: report.plan.refusal ?? failure?.reason ?? null,
     };
   }
 

@@ -1,4 +1,4 @@
-import type { OpenStore } from '../../adapters/object-stores/object-store.ts';
+import type { ObjectStore, OpenStore } from '../../adapters/object-stores/object-store.ts';
 import { openStore } from '../../adapters/object-stores/open-store.ts';
 import type { SnapshotConfig, SnapshotKeyFile } from '../../base/config/node-config.ts';
 import { readBytes } from '../../base/files/text.ts';
@@ -28,12 +28,14 @@ export interface StoreView extends Pick<OpenSnapshots, 'keys'> {
 export async function openSnapshots(
   config: SnapshotConfig,
   identityVerifierFor?: (place: string) => VerifyStoreIdentity,
+  watch = (objects: ObjectStore) => objects,
 ): Promise<OpenSnapshots> {
   const [keys, encryptionKey] = await Promise.all([
     readKeys(config.readKeyFiles),
     config.encryptionKeyFile === null ? null : readKey(config.encryptionKeyFile),
   ]);
-  const store = await openStore(config.url, config.store);
+  const opened = await openStore(config.url, config.store);
+  const store = { ...opened, objects: watch(opened.objects) };
   return {
     config,
     catalogue: new Catalogue(store, identityVerifierFor?.(store.objects.place)),

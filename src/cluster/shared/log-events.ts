@@ -41,12 +41,15 @@ export const logEventMeanings = {
   'control.held': "A request in the backup store's control files is waiting for an operator.",
   'store.other': 'The nodes that should restore the cluster use different backup stores.',
   'store.away': 'The backup store cannot be read, and this node needs it to continue.',
+  'store.slow': 'A request to the backup store has been waiting for 10 seconds or more.',
   'store.back': 'Snapshots succeed again, or the backup store is readable again.',
   'changes.ended':
     'Continuous backup cannot continue from the last snapshot. It restarts from a new one.',
   'backup.testFailed': 'A restore test failed.',
   'backup.behind': 'Writes older than the limit cannot be restored from the backup store.',
   'backup.caughtUp': 'The backup is within its limit again.',
+  'snapshot.progress': 'A snapshot that takes long is still being uploaded or verified.',
+  'snapshot.stored': "A lineage's first snapshot, or one that took long, is in the backup store.",
   'snapshot.last':
     'Stopping this node breaks quorum. A final snapshot is starting, was taken, or was not taken.',
   'tls.obstacle': 'The migration to or from TLS is blocked and needs an operator.',

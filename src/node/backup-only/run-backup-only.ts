@@ -87,7 +87,7 @@ async function runChart(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: R
   const { backup, source } = openBackup(config, deps, owned);
   const certificate = await watchCertificate(config, deps, owned);
   const inspection = new Inspection(clock);
-  const logStep = logSteps(log, ({ snapshot }) => backup.health.noteStep(snapshot));
+  const logStep = logSteps(log, ({ snapshot }) => backup.noteStep(snapshot));
   const driver = new Driver({
     ...backupOnlyActors(source, backup, clock),
     settings,

@@ -98,7 +98,9 @@ export class BackupHealth {
     if (health.unknown === undefined) this.#knownAtMs = nowMs;
     const warning = backupLagWarning(health);
     this.#store.readOften(warning !== null || this.#mayBeLagging(context, health));
-    const isUndecided = warning === null && health.unknown !== undefined;
+    // The lag starts at zero in a new lineage, although nothing of it can be restored yet.
+    const isUndecided =
+      warning === null && (health.unknown !== undefined || health.restorableRevision === null);
     if (isUndecided || (warning !== null) === this.#isLagLogged) return [];
     // Each upload of a slow writer can take the lag just below its limit.
     if (warning === null && this.#mayBeLagging(context, health)) return [];

@@ -103,14 +103,13 @@ export async function pruneStore(
   };
   if (dryRun) return { plan, removed: toRemove, failed: [], locked: [], problems, ...extent };
   const removed: Removal[] = [];
-  const failed: Removal[] = [];
   const orphans = [...ownLogs.keys()].filter((id) => !names.includes(id));
   const unneededLogs = plan.refusal === null ? [...plan.unchained, ...orphans] : [];
-  const locked = await removeChangeLogs(unneededLogs, (id) =>
+  const { locked, failed } = await removeChangeLogs(unneededLogs, (id) =>
     removeChangeLog(objects, changeLogs.get(id) ?? [], { signal }),
   );
-  // A change log is younger than its snapshot, so it is locked for longer. It needs the snapshot.
-  const isUnlocked = ({ id }: Removal) => !locked.some((one) => one.id === id);
+  // A change log that stays needs its snapshot. It is younger, so it is also locked for longer.
+  const isRemovable = ({ id }: Removal) => ![...locked, ...failed].some((one) => one.id === id);
   let unreachable = false;
   const remove = async ({ id, reason }: Removal, workerSignal: AbortSignal): Promise<void> => {
     if (unreachable) return;
@@ -128,7 +127,7 @@ export async function pruneStore(
   const links = descentLinks(entries, ancestors, oldestFirst);
   const others = oldestFirst.filter((one) => !links.includes(one));
   catalogue.invalidateListing();
-  await inParallel(others.filter(isUnlocked), remove, { atMost: REMOVAL_CONCURRENCY, signal });
+  await inParallel(others.filter(isRemovable), remove, { atMost: REMOVAL_CONCURRENCY, signal });
   // An interruption must not cut an older lineage off from its descendants.
   const lineages = snapshotsByLineage(entries);
   const ofAncestors = new Set(
@@ -137,7 +136,7 @@ export async function pruneStore(
   for (const link of links) {
     const blocker = [...failed, ...locked].find(({ id }) => ofAncestors.has(id));
     if (blocker === undefined) await remove(link, signal);
-    else if (isUnlocked(link)) {
+    else if (isRemovable(link)) {
       const reason = `It is kept until ${blocker.id} can be removed.`;
       (locked.includes(blocker) ? locked : failed).push({ id: link.id, reason });
     }
@@ -145,19 +144,21 @@ export async function pruneStore(
   return { plan, removed, failed, locked, problems, ...extent };
 }
 
-/** Returns the change logs that the backup store has locked against removal. */
+/** Returns the change logs that the backup store has locked, and those it denies removing. */
 async function removeChangeLogs(
   ids: readonly string[],
   remove: (id: string) => Promise<unknown>,
-): Promise<Removal[]> {
+): Promise<Record<'locked' | 'failed', Removal[]>> {
   const locked: Removal[] = [];
+  const failed: Removal[] = [];
   for (const id of ids) {
     await remove(id).catch((error) => {
-      if (!(error instanceof E2dError) || error.code !== 'E2D_STORE_LOCKED') throw error;
-      locked.push({ id, reason: textOf(error) });
+      const code = error instanceof E2dError ? error.code : null;
+      if (code !== 'E2D_STORE_LOCKED' && code !== 'E2D_STORE_DENIED') throw error;
+      (code === 'E2D_STORE_LOCKED' ? locked : failed).push({ id, reason: textOf(error) });
     });
   }
-  return locked;
+  return { locked, failed };
 }
 
 /** Reads what the restore planner needs to see, and plans the retention. */

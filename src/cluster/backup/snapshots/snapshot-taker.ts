@@ -15,6 +15,7 @@ import type { SnapshotRequest } from '../host.ts';
 import { PreSnapshotLister } from '../listing/pre-snapshot-lister.ts';
 import type { StoreMemory } from '../listing/store-memory.ts';
 import type { OpenSnapshots } from '../open-snapshots.ts';
+import type { SnapshotProgress } from '../reports/snapshot-progress.ts';
 import { type TakeRequest, takeAndUploadSnapshot } from './take-and-upload-snapshot.ts';
 
 /** Retention may keep this many snapshots beyond the configured count, for other reasons. */
@@ -27,6 +28,7 @@ interface TakerDeps extends Pick<TakeRequest, 'environment'> {
   readonly memory: StoreMemory;
   readonly changes: ContinuousBackup;
   readonly reader: DigestReader;
+  readonly progress: SnapshotProgress;
   readonly compare: (request: SnapshotRequest, signal: AbortSignal) => Promise<HistoryVerdict>;
   readonly onTaken: (record: SnapshotRecord) => Promise<void>;
   readonly onProblem: (message: string) => void;
@@ -99,7 +101,11 @@ export class SnapshotTaker {
     const taking = { ...request, seen: listing, abandonedId, clock, run, onProblem, signal };
     const onScanned = (keys: KeyDigests, from: number) => reader.keep(run, keys, from);
     const save = (extra: Pick<TakeRequest, 'onStarted' | 'onScanned'>) =>
-      takeAndUploadSnapshot(snapshots, { ...taking, ...extra, environment });
+      this.#deps.progress.during(
+        (onProgress) =>
+          takeAndUploadSnapshot(snapshots, { ...taking, ...extra, environment, onProgress }),
+        { isFirst: lineageSnapshots.length === 0 },
+      );
     const record = await (request.startsLog
       ? changes.followDuring(request.endpoint, (onStarted) => save({ onStarted, onScanned }))
       : save({}));

@@ -1,8 +1,10 @@
+import { firstValueFrom, of } from 'rxjs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
 import type { EtcdEndpoint } from '../../../../src/adapters/etcd/client/endpoint.ts';
 import { type Clock, systemClock } from '../../../../src/base/clock/clock.ts';
 import { ContinuityWatch } from '../../../../src/cluster/backup/change-log/continuity-watch.ts';
+import { ContinuousBackup } from '../../../../src/cluster/backup/change-log/continuous-backup.ts';
 import {
   type LogSource,
   stoppedLogSource,
@@ -191,4 +193,19 @@ test('S34: a node without the key does not continue an old backup', async () => 
     signal,
   );
   await expect(taking).rejects.toThrow('rule S34');
+});
+
+test('S24: after a failed upload, changes wait until the chart has seen one succeed', async () => {
+  const manager = await managerOf(new BackupFixture());
+  const follow = vi.spyOn(ContinuousBackup.prototype, 'follow');
+  const store = vi.spyOn(ContinuousBackup.prototype, 'store');
+  onTestFinished(() => void vi.restoreAllMocks());
+  follow.mockReturnValue(of({ snapshotId: 's2', revision: 7, waits: false }));
+  const followed = () => firstValueFrom(manager.followChanges('s2', {} as EtcdEndpoint));
+  store.mockRejectedValueOnce(new Error('full'));
+  await expect(manager.storeChanges(signal, { areLast: false })).rejects.toThrow('full');
+  await manager.storeReceived(signal);
+  expect(await followed()).toMatchObject({ waits: true });
+  await manager.storeChanges(signal, { areLast: false });
+  expect(await followed()).toMatchObject({ waits: false });
 });

@@ -48,6 +48,7 @@ function node({ leaderId = 'ma', snapshots = continuous as SnapshotSettings } = 
   const shown = () => snapshotReport(run.snapshot, clock, { backupHealth: report() });
   return {
     run,
+    health,
     log,
     at,
     report,
@@ -344,4 +345,17 @@ test.each([
   const verification = { recorded, continued, isUncompared };
   reads(910, { points: [{ snapshotId: 's1', revision: 910, coveredMs: 2_000, verification }] });
   expect(describeBackup({ snapshots: shown() })).toBe(line);
+});
+
+test('a backup without a snapshot has not caught up, although a new lineage resets its lag', () => {
+  const { run, health, at, reads, log } = node({ leaderId: 'mb' });
+  at(100, 900);
+  expect(log).toEqual(['backup.behind']);
+  const { context } = run.snapshot;
+  const identity = { ...context.identity, lineage: 'l2' };
+  const step = () => health.noteStep({ ...run.snapshot, context: { ...context, identity } });
+  reads(0, { lineage: 'l2', points: [] });
+  expect(step()).toEqual([]);
+  reads(900, { lineage: 'l2' });
+  expect(step()).toMatchObject([{ news: 'backup.caughtUp' }]);
 });

@@ -335,3 +335,11 @@ test('a partly removed snapshot is no longer listed, and the removal can be retr
   await removeSnapshot(store, oldest.id, { signal });
   expect(store.keys).toEqual(keysOf(newest));
 });
+
+test('a change log that may not be deleted is reported, and keeps its snapshot', async () => {
+  const store = storeWith(newest, oldest);
+  for (const { id } of [newest, oldest]) store.put(`e2d.chain/oak/${id}/1`, 'x');
+  store.fail('remove', 'E2D_STORE_DENIED', { prefix: 'e2d.chain/' });
+  expect(await prune(store)).toMatchObject({ removed: [], failed: [{ id: oldest.id }] });
+  expect(store.keys).toEqual(expect.arrayContaining(keysOf(oldest)));
+});
