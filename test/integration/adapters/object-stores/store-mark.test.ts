@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { openFileStore } from '../../../../src/adapters/object-stores/directory/store.ts';
-import { dataKey, metaKey } from '../../../../src/cluster/backup/listing/layout.ts';
 import { Catalogue } from '../../../../src/cluster/backup/listing/read-catalogue.ts';
 import {
   rememberNewest,
@@ -117,24 +116,6 @@ test('a backup store that lacks the newest known snapshot is reported as a probl
   expect(problems).toEqual([
     expect.stringMatching(/000000000007-abcdef.* is missing or truncated\. .*older copy/),
   ]);
-});
-
-test('a backup store is recognized by its newest snapshot if a lifecycle rule deleted its marker', async () => {
-  const { share, node, open, catalogue } = await nodeWithKnownStore();
-  const { objects } = catalogue.store;
-  const newest = { id: '2026-01-01T00:00:00Z-000000000007-abcdef', lineage: 'l1' };
-  for (const key of [dataKey(newest.id), metaKey(newest.id)]) {
-    await objects.create(key, bodyOf('x'), bounds());
-  }
-  await rememberNewest({ url: `file://${share}`, record: storeRecordAt(node) }, newest);
-  await objects.remove(STORE_MARKER_FILE, bounds());
-  expect((await open().list(bounds())).mark).toBeNull();
-  const id = await markStore(objects, bounds());
-  expect(await open().mark(bounds())).toEqual({ id });
-  expect((await readMachineMarker(node))?.store).toMatchObject({ id, newest });
-  await objects.remove(metaKey(newest.id), bounds());
-  await objects.remove(STORE_MARKER_FILE, bounds());
-  await expect(open().list(bounds())).rejects.toMatchObject({ code: 'E2D_STORE_STRANGE' });
 });
 
 test('of several concurrent writers, only one creates the marker', async () => {

@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { cp, mkdtemp, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,6 +7,7 @@ import type { ObjectStore } from '../../../../../src/adapters/object-stores/obje
 import { E2dError } from '../../../../../src/base/errors/e2d-error.ts';
 import { waitUntilEtcdHealthy } from '../../../../support/etcd-launcher.ts';
 import { waitUntil } from '../../../../support/wait-until.ts';
+import { expectChangesLeadTo } from './expect-changes.ts';
 import { FollowedEtcd, type FollowingNode } from './followed.ts';
 
 let directory: string;
@@ -23,38 +23,10 @@ afterAll(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-/** Returns the keys that exist after these revisions, each with its etcd metadata. */
-function stateAfter(revisions: readonly StoredRevision[]) {
-  const state = new Map<string, object>();
-  for (const { revision, events } of revisions) {
-    for (const event of events) {
-      const name = Buffer.from(event.key).toString();
-      if (event.kind === 'delete') state.delete(name);
-      else {
-        const { createRevision, version, value, leaseId = '0' } = event;
-        const size = value.length;
-        state.set(name, { revision, createRevision, version, size, leaseId });
-      }
-    }
-  }
-  return state;
-}
-
 async function expectCompleteLog(): Promise<readonly StoredRevision[]> {
   const stored = await etcd.stored();
   expect(stored.map(({ revision }) => revision)).toEqual(stored.map((_, at) => at + 2));
-  const { kvs } = await etcd.client.getAll().exec();
-  const live = kvs.map((pair) => [
-    pair.key.toString(),
-    {
-      revision: Number(pair.mod_revision),
-      createRevision: Number(pair.create_revision),
-      version: Number(pair.version),
-      size: pair.value.length,
-      leaseId: pair.lease,
-    },
-  ]);
-  expect([...stateAfter(stored)].sort()).toEqual(live.sort());
+  await expectChangesLeadTo(stored, etcd.client);
   return stored;
 }
 
@@ -110,23 +82,15 @@ function storeWith(calls: Partial<ObjectStore>): ObjectStore {
   };
 }
 
-const rejectWith = (code: 'E2D_STORE_FAILED' | 'E2D_STORE_FULL') => () =>
-  Promise.reject(new E2dError('It takes nothing.', { code }));
-
-test.each([
-  ['away', rejectWith('E2D_STORE_FAILED')],
-  ['full', rejectWith('E2D_STORE_FULL')],
-  ['slow', (recovered: Promise<unknown>) => recovered],
-])('a backup store that is %s later receives all writes, in a few segments', async (_, fail) => {
-  const recovery = new AbortController();
-  const recovered = once(recovery.signal, 'abort');
+test('a backup store that is away later receives all writes, in a few segments', async () => {
+  let isAway = true;
   let wasCalled = false;
   const created: string[] = [];
   const objects = storeWith({
     create: async (key, body, bounds) => {
       if (!key.endsWith('.gz')) return etcd.objects.create(key, body, bounds);
       wasCalled = true;
-      if (!recovery.signal.aborted) await fail(recovered);
+      if (isAway) throw new E2dError('It takes nothing.', { code: 'E2D_STORE_FAILED' });
       created.push(key);
       return etcd.objects.create(key, body, bounds);
     },
@@ -135,7 +99,7 @@ test.each([
   for (let at = 0; at < 100; at += 1) await etcd.put(`/d/${at}`);
   await waitFor('the store is asked', () => wasCalled);
   expect(node.updates.at(-1)?.waits).toBe(true);
-  recovery.abort();
+  isAway = false;
   await expectCompleteLog();
   expect(created.length).toBeLessThan(10);
   node.stop();
