@@ -12,6 +12,7 @@ import {
 } from '@aws-sdk/client-ec2';
 import { deadline } from '../../base/clock/deadline.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { cloudAgent } from '../object-stores/cloud-agent.ts';
 import { reloadAwsConfigFiles } from '../object-stores/s3/credentials.ts';
 import { failureOf, reasonOf } from '../object-stores/s3/errors.ts';
 import { limitResponseBody } from '../object-stores/s3/response-body.ts';
@@ -24,13 +25,7 @@ const metadataTimeoutMs = 1_000;
 const listTimeoutMs = 60_000;
 
 /** If AWS is unreachable, the OS would retry for minutes and the SDK would wait even longer. */
-const clientOptions = {
-  requestHandler: {
-    connectionTimeout: 5_000,
-    requestTimeout: 20_000,
-    throwOnRequestTimeout: true,
-  },
-};
+const timeouts = { connectionTimeout: 5_000, requestTimeout: 20_000, throwOnRequestTimeout: true };
 
 /**
  * Finds the instances that have all of these tags, given as `key=value,...`. A key alone matches
@@ -178,9 +173,12 @@ export async function awsRequest<T>(
 }
 
 /** Returns client options with the region from the AWS provider chain, or else of this instance. */
-export async function awsClientOptions(): Promise<
-  typeof clientOptions & { readonly region?: string }
-> {
+export async function awsClientOptions(): Promise<{
+  readonly requestHandler: typeof timeouts;
+  readonly region?: string;
+}> {
+  const httpsAgent = cloudAgent({ keepAlive: true }) ?? {};
+  const clientOptions = { requestHandler: { ...timeouts, httpsAgent } };
   await reloadAwsConfigFiles();
   const client = new EC2Client({});
   try {

@@ -2,10 +2,11 @@ import { type IncomingHttpHeaders, request as requestPlain } from 'node:http';
 import { request as requestSecure } from 'node:https';
 import type { z } from 'zod';
 import { type Clock, systemClock } from '../../base/clock/clock.ts';
-import { deadline } from '../../base/clock/deadline.ts';
+import { deadline, subscribe } from '../../base/clock/deadline.ts';
 import { pause } from '../../base/clock/pause.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { jsonOrNull } from '../../base/errors/json-or-null.ts';
+import { cloudAgent } from '../object-stores/cloud-agent.ts';
 
 const timeoutMs = 30_000;
 
@@ -129,12 +130,16 @@ export function send(
   const { tls = {}, signal, sent: { method, body } = { method: 'GET' } } = options;
   const json = body === undefined ? null : JSON.stringify(body);
   const headers = json === null ? options.headers : { ...options.headers, ...jsonHeaders(json) };
-  const request = url.startsWith('https:') ? requestSecure : requestPlain;
-  return new Promise((resolve, reject) => {
-    const abortSignal = deadline(timeoutMs, signal);
+  const isSecure = url.startsWith('https:');
+  const request = isSecure ? requestSecure : requestPlain;
+  // Only the Kubernetes API has its own TLS settings, and it is never behind the proxy.
+  const agent = isSecure && options.tls === undefined ? cloudAgent() : undefined;
+  const abortSignal = deadline(timeoutMs, signal);
+  const unsubscribe = subscribe(abortSignal, () => agent?.destroy());
+  return new Promise<HttpResponse>((resolve, reject) => {
     const outgoing = request(
       url,
-      { method, headers, ...tls, signal: abortSignal, agent: false },
+      { method, headers, ...tls, signal: abortSignal, agent: agent ?? false },
       (response) => {
         const chunks: Buffer[] = [];
         let bytes = 0;
@@ -153,7 +158,7 @@ export function send(
     );
     outgoing.on('error', reject);
     outgoing.end(json ?? undefined);
-  });
+  }).finally(unsubscribe);
 }
 
 function jsonHeaders(json: string) {

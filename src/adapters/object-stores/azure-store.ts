@@ -6,6 +6,7 @@ import type { StoreSettings } from '../../base/config/store-settings.ts';
 import type { CloudLocation } from '../../base/config/store-url.ts';
 import type { E2dError } from '../../base/errors/e2d-error.ts';
 import { say } from '../../base/errors/say.ts';
+import { azureKeyOf } from './azure-key.ts';
 import {
   type CloudFailure,
   CloudObjects,
@@ -20,7 +21,8 @@ import type { ObjectResponse, Part } from './transfer.ts';
 /** The default host suffix, for an account name without a domain. */
 const defaultHostSuffix = 'blob.core.windows.net';
 const credentialsRemedy =
-  'Provide credentials with AZURE_STORAGE_KEY, a managed or workload identity, or "az login".';
+  'Provide credentials with AZURE_STORAGE_KEY, a managed or workload identity, or "az login". ' +
+  'The key of a second account goes in AZURE_STORAGE_KEY_<ACCOUNT>.';
 /** The metadata key by which a writer recognizes its own object after a lost response. */
 const writerMetadataKey = 'e2dwriter';
 
@@ -29,9 +31,9 @@ const writerMetadataKey = 'e2dwriter';
  */
 export async function openAzureStore(
   location: CloudLocation,
-  { azureAccount }: Pick<StoreSettings, 'azureAccount'>,
+  settings: Omit<StoreSettings, 's3'>,
 ): Promise<OpenStore> {
-  const container = await openContainer(location, azureAccount);
+  const container = await openContainer(location, settings);
   const service = new AzureContainer(container, (await import('@azure/storage-blob')).RestError);
   return { objects: new CloudObjects(service, location), single: async () => null };
 }
@@ -39,13 +41,13 @@ export async function openAzureStore(
 /** Uses the same environment variables as Azure's own tools. */
 async function openContainer(
   { bucket, place }: CloudLocation,
-  configuredAccount: string | undefined,
+  settings: Omit<StoreSettings, 's3'>,
 ): Promise<ContainerClient> {
   const library = await import('@azure/storage-blob');
   // The caller retries transient errors.
   const options = { retryOptions: { maxTries: 1 } };
-  const { AZURE_STORAGE_CONNECTION_STRING: connection, AZURE_STORAGE_KEY: key } = process.env;
-  if (configuredAccount === undefined && connection) {
+  const { AZURE_STORAGE_CONNECTION_STRING: connection } = process.env;
+  if (settings.azureAccount === undefined && connection) {
     try {
       const service = library.BlobServiceClient.fromConnectionString(connection, options);
       return service.getContainerClient(bucket);
@@ -57,10 +59,11 @@ async function openContainer(
       );
     }
   }
-  const account = configuredAccount ?? process.env['AZURE_STORAGE_ACCOUNT'];
+  const account = settings.azureAccount ?? process.env['AZURE_STORAGE_ACCOUNT'];
   if (!account) throw badConfigError(place, 'no storage account is configured');
   const host = account.includes('.') ? account : `${account}.${defaultHostSuffix}`;
   const [name = ''] = account.split('.');
+  const key = azureKeyOf(name, settings, process.env);
   const credential = key
     ? new library.StorageSharedKeyCredential(name, key)
     : new (await import('@azure/identity')).DefaultAzureCredential();

@@ -1,6 +1,7 @@
 import type { StoreSettings } from '../../base/config/store-settings.ts';
 import { parseStoreUrl } from '../../base/config/store-url.ts';
 import { openFileStore } from './directory/store.ts';
+import { exemptIdentityServices } from './identity-services.ts';
 import type { OpenStore } from './object-store.ts';
 
 /**
@@ -10,6 +11,7 @@ import type { OpenStore } from './object-store.ts';
 export async function openStore(url: string, settings: StoreSettings): Promise<OpenStore> {
   const location = parseStoreUrl(url);
   if (location.kind === 'file') return openFileStore(location.path);
+  if (location.kind !== 's3') exemptIdentityServices(process.env);
   // The cloud libraries are large, so each is loaded on demand.
   if (location.kind === 'azblob') {
     const { openAzureStore } = await import('./azure-store.ts');

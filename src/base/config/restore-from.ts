@@ -101,8 +101,10 @@ function withParameter(
     return withS3(store, { endpoint: value === '' ? null : checked('s3-endpoint') });
   if (kind === 's3' && name === 'profile' && /^[\w.+@-]{1,128}$/.test(value))
     return withS3(store, { profile: value, accessKey: null, spacesKey: null });
-  if (kind === 'azblob' && name === 'account')
-    return { ...store, azureAccount: checked('azure-account') };
+  if (kind === 'azblob' && name === 'account') {
+    const ownAzureAccount = store.azureAccount ?? null;
+    return { ownAzureAccount, ...store, azureAccount: checked('azure-account') };
+  }
   throw new E2dError('Its URL has an unknown or invalid parameter.', {
     code: 'E2D_BAD_CONFIG',
     remedy:

@@ -9,12 +9,16 @@ export interface HttpProxy {
 
 const loopback = ['localhost', '127.0.0.0/8', '::1'];
 
+export function configuredProxy(env: NodeJS.ProcessEnv): string | undefined {
+  return env['HTTPS_PROXY'] || env['https_proxy'];
+}
+
 /**
  * Returns the proxy that `HTTPS_PROXY` and `NO_PROXY` select for a URL, or null. As in etcd and
  * other Go programs, loopback is never proxied, because the proxy would reach its own machine.
  */
 export function proxyFor(target: URL, env: NodeJS.ProcessEnv): HttpProxy | null {
-  const configured = env['HTTPS_PROXY'] || env['https_proxy'];
+  const configured = configuredProxy(env);
   if (!configured || target.protocol !== 'https:') return null;
   const exceptions = (env['NO_PROXY'] || env['no_proxy'] || '').toLowerCase().split(/[\s,]+/);
   if ([...loopback, ...exceptions].some((entry) => matches(entry, target))) return null;

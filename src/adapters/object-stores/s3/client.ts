@@ -8,6 +8,7 @@ import type { S3Location } from '../../../base/config/store-url.ts';
 import { textOf } from '../../../base/errors/e2d-error.ts';
 import { unusableTlsFile } from '../../../base/errors/tls-file.ts';
 import { decodePem } from '../../../base/files/pem-file.ts';
+import { cloudAgent } from '../cloud-agent.ts';
 import { readFile } from '../limited-files.ts';
 import { untilAborted } from '../retry.ts';
 import { isLargeBody, largeBodyTimeoutMs } from '../transfer.ts';
@@ -170,7 +171,7 @@ interface Agents {
 /** Creates the HTTP agents for a service that needs its own CA or proxy. */
 async function agentsFor({ caCertFile, proxy }: S3Settings): Promise<Agents> {
   const trust = caCertFile === undefined ? {} : { ca: await readCaCertificates(caCertFile) };
-  if (proxy === undefined) return caCertFile === undefined ? {} : { httpsAgent: trust };
+  if (proxy === undefined) return { httpsAgent: cloudAgent({ keepAlive: true, ...trust }) ?? trust };
   const { HttpsProxyAgent } = await import('https-proxy-agent');
   const agent = new HttpsProxyAgent(proxy, { keepAlive: true, ...trust });
   // The constructor's options apply to the proxy connection. These apply to the service behind it.

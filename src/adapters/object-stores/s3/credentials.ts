@@ -3,6 +3,7 @@ import type { AccessKey, S3Settings } from '../../../base/config/store-settings.
 import type { S3Location } from '../../../base/config/store-url.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import { say } from '../../../base/errors/say.ts';
+import { cloudAgent } from '../cloud-agent.ts';
 import { failureOf } from './errors.ts';
 import { type CredentialSource, RenewingCredentials } from './renewed-credentials.ts';
 
@@ -58,7 +59,7 @@ async function assumedRole(sessionName: string, region: string): Promise<Credent
         RoleSessionName: sessionName,
         DurationSeconds: SESSION_SECONDS,
       },
-      clientConfig: { region },
+      clientConfig: { region, requestHandler: { httpsAgent: cloudAgent() ?? {} } },
     });
     try {
       return await assumed();
