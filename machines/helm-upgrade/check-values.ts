@@ -54,9 +54,27 @@ function checkCombinedResize(facts: UpgradeFacts): readonly UpgradeFinding[] {
   ];
 }
 
+const volumeValues = ['persistence', 'markerVolume'];
+
+/** S27: Helm would take the values of the rejected rollback for the next `--reuse-values`. */
+function checkRollback({ installed, wanted }: UpgradeFacts): readonly UpgradeFinding[] {
+  const { values } = installed.applied ?? installed.attempted;
+  if (values === null) return [];
+  return volumeValues
+    .filter((name) => values[name] !== wanted.values[name])
+    .map((name) =>
+      refusal(
+        'rollback-of-volumes',
+        `Kubernetes would reject this rollback, because it changes ${name}.`,
+        `Upgrade with the earlier values instead, and keep ${name} as it is.`,
+      ),
+    );
+}
+
 /** This is no blocker, because an operator deletes the StatefulSet to enlarge the volumes. */
 function checkVolumes(facts: UpgradeFacts): readonly UpgradeFinding[] {
-  return ['persistence', 'markerVolume']
+  if (facts.isRollback) return checkRollback(facts);
+  return volumeValues
     .filter((name) => changesValue(name, facts))
     .map((name) =>
       warning(

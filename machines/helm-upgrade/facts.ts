@@ -64,6 +64,7 @@ export type Access =
 export interface UpgradeFacts {
   readonly installed: InstalledRelease;
   readonly wanted: Release;
+  readonly isRollback?: boolean | undefined;
   /** One for each installed ordinal, in order. */
   readonly pods: readonly PodFacts[];
   /** Null if no member serves. */

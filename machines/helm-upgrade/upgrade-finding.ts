@@ -9,6 +9,7 @@ type RefusalKind =
   | 'unsafe-restart'
   | 'resize-denied'
   | 'resize-with-other-change'
+  | 'rollback-of-volumes'
   | 'etcd-version'
   | `value:${string}`
   | `credentials:${string}`

@@ -29,6 +29,16 @@ export const helmUpgradeGuards: readonly Guard[] = [
     caughtBy: caughtBy('a shrink to a silent member'),
   },
   {
+    id: 'S27-helm-rollback',
+    rule: 'S27',
+    guard: 'a rollback keeps the volumes',
+    prevents: 'Kubernetes rejects the rollback, and the next upgrade reuses its old values.',
+    file: 'machines/helm-upgrade/check-values.ts',
+    find: 'if (facts.isRollback)',
+    without: 'if (false)',
+    caughtBy: caughtBy('refuses a rollback to other volumes'),
+  },
+  {
     id: 'S27-helm-tls-skipped',
     rule: 'S27',
     guard: 'an upgrade moves the members by at most one TLS step',

@@ -25,6 +25,7 @@ const requestSchema = z.object({
   installedDir: z.string(),
   /** True if Helm has an earlier revision. Never true under Argo CD. */
   isUpgrade: z.boolean().optional(),
+  isRollback: z.boolean().optional(),
   wanted: releaseSchema,
   /** What a member cannot start without. The Job gets it as optional, to be able to report it. */
   needs: z.array(

@@ -78,7 +78,7 @@ export async function checkUpgrade(request: UpgradeRequest, deps: CheckDeps): Pr
     const access = await tryAccess(members, signal);
     const pods = access?.kind === 'granted' ? await withVoters(probed, members, signal) : probed;
     const facts = { installed, wanted, pods, access, valueProblems: problems, etcdVersion };
-    return { members, access, verdict: judgeUpgrade(facts) };
+    return { members, access, verdict: judgeUpgrade({ ...facts, isRollback: request.isRollback }) };
   };
   try {
     const untilMs = systemClock.nowMs() + deps.retryForMs;
@@ -89,7 +89,7 @@ export async function checkUpgrade(request: UpgradeRequest, deps: CheckDeps): Pr
       found = await observe();
     }
     signal.throwIfAborted();
-    if (!printVerdict(found.verdict, deps)) return 1;
+    if (!printVerdict(found.verdict, request, deps)) return 1;
     const [from, to] = [installed.size, wanted.size];
     if (found.access?.kind !== 'granted' && to >= from) {
       if (to > from) terminal.out('If the new pods do not join, repeat this upgrade.\n');
@@ -134,7 +134,7 @@ async function checkFirstInstallation(
 }
 
 /** Returns true if the upgrade may continue. */
-function printVerdict({ findings, override }: UpgradeVerdict, deps: CheckDeps): boolean {
+function printVerdict({ findings, override }: UpgradeVerdict, { isRollback }: UpgradeRequest, deps: CheckDeps): boolean {
   const { out } = deps.terminal;
   const isRefused = blockersIn(findings).length > 0;
   for (const finding of findings) {
@@ -144,7 +144,9 @@ function printVerdict({ findings, override }: UpgradeVerdict, deps: CheckDeps): 
   }
   if (!isRefused) return true;
   out('Nothing was changed.\n');
-  if (override !== null) {
+  if (isRollback) {
+    out('If "helm history" now shows a pending rollback, roll back to the deployed revision.\n');
+  } else if (override !== null) {
     out(
       `To apply this change anyway, set upgradeHook.override=${override}. Pods may then fail to ` +
         'start, and writes may stop.\n',

@@ -81,6 +81,7 @@ describe.skipIf(!hasHelm)('the Helm chart', () => {
     expect(namesOf(objects).toSorted()).toEqual([
       'ConfigMap orders-e2d',
       'ConfigMap orders-e2d-applied',
+      'Job orders-e2d-rollback',
       'Job orders-e2d-upgrade',
       'PodDisruptionBudget orders-e2d',
       'Service orders-e2d',
@@ -210,15 +211,17 @@ describe.skipIf(!hasHelm)('the Helm chart', () => {
     writeFileSync(join(directory, 'parent/Chart.yaml'), JSON.stringify(parent));
     const values = { ...exampleImage, ...everyFeature };
     const objects = renderChart(
-      { global: { team: 'orders' }, main: values, events: values },
+      { global: { team: 'orders' }, main: values, events: { ...values, openShift: true } },
       { chart: join(directory, 'parent'), release: 'x'.repeat(53) },
     );
-    expect(new Set(namesOf(objects)).size).toBe(26);
+    expect(new Set(namesOf(objects)).size).toBe(28);
     expect(objects.filter(({ manifest }) => manifest.metadata.name.length > 63)).toEqual([]);
     const pods = objects
       .filter(({ manifest }) => manifest.kind === 'StatefulSet')
       .map((one) => podOf([one]));
     expect(pods[0]?.['metadata']).not.toEqual(pods[1]?.['metadata']);
+    const withIds = objects.filter(({ yaml }) => /"(runAsUser|runAsGroup|fsGroup)"/.test(yaml));
+    expect(withIds.map(({ yaml }) => /charts\/(\w+)/.exec(yaml)?.[1])).toEqual(Array(3).fill('main'));
   });
 
   test('says in its notes which protections are off', () => {

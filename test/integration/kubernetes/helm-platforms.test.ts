@@ -57,6 +57,26 @@ describe.skipIf(!hasHelm)('the Helm chart', () => {
     }
   });
 
+  test('asks for no hook log under Flux, and has a separate Job for rollbacks', () => {
+    const args = ['template', 'e2d', chartDirectory, '--api-versions=helm.toolkit.fluxcd.io/v2'];
+    const always = { ...exampleImage, upgradeHook: { printLog: 'always' } };
+    expect(runHelm(args, always)).toContain('hook-output-log-policy');
+    const text = runHelm(args, exampleImage);
+    expect(text).not.toContain('hook-output-log-policy');
+    const jobs = parseAllDocuments(text)
+      .map((document) => document.toJS())
+      .filter((object) => object?.kind === 'Job')
+      .map(({ metadata, spec }) => [
+        metadata.name,
+        metadata.annotations['helm.sh/hook'],
+        JSON.parse(spec.template.spec.containers[0].args[0]).isRollback,
+      ]);
+    expect(jobs).toEqual([
+      ['e2d-upgrade', 'pre-upgrade', false],
+      ['e2d-rollback', 'pre-rollback', true],
+    ]);
+  });
+
   test('names its hooks for Argo CD, and has none that waits for healthy pods', () => {
     const hooks = objectsOf({})
       .filter(({ metadata }) => metadata.annotations?.['helm.sh/hook'] !== undefined)

@@ -145,7 +145,8 @@ podAnnotations: {}
 # How long a restarted member must serve before a rolling update continues.
 minReadySeconds: 10
 
-# On OpenShift, set the user and the groups to null.
+# Leaves out runAsUser, runAsGroup and fsGroup below, because OpenShift assigns them.
+openShift: false
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 1000
@@ -167,6 +168,9 @@ extraVolumeMounts: []
 upgradeHook:
   # Applies one change that the Job has refused. Its log names the value for that refusal.
   override: ""
+  # Whether Helm prints the Job's log: auto, always or never. auto leaves it out if Flux may be in
+  # use, because it crashes Flux's helm-controller before 1.7.0.
+  printLog: auto
   # Like podAnnotations, for the Job's pod.
   podAnnotations: {}
   resources:

@@ -205,6 +205,16 @@ describe('the upgrade check', () => {
     expect(refusalOf({ pods: '-++', ...wrong, to })).toContain('Restarting e2d-2');
   });
 
+  test('S27: refuses a rollback to other volumes, but not one after a rejected upgrade', () => {
+    const kindsOf = (change: Partial<Change>) =>
+      judge({ pods: '+++', isRollback: true, ...change }).findings.map(({ kind }) => kind);
+    const to = changing('persistence');
+    const installed = { ...retry, attempted: { ...recorded, ...to } };
+    expect(kindsOf({ to })).toEqual(['rollback-of-volumes']);
+    expect(kindsOf({ to, installed })).toEqual(['rollback-of-volumes']);
+    expect(kindsOf({ installed })).toEqual([]);
+  });
+
   test('has no override for a shrink', () => {
     expect(judge({ pods: '???', to: { size: 1 } }).override).toBeNull();
   });

@@ -3,7 +3,11 @@
 automountServiceAccountToken: false
 # For a Service named e2d, Kubernetes would set variables that look like options of e2d.
 enableServiceLinks: false
-securityContext: {{ toJson .Values.podSecurityContext }}
+{{- $context := .Values.podSecurityContext }}
+{{- if and .Values.openShift $context }}
+{{- $context = omit $context "runAsUser" "runAsGroup" "fsGroup" }}
+{{- end }}
+securityContext: {{ toJson $context }}
 {{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
 {{- with get $.Values $field }}
 {{ $field }}: {{ toJson . }}

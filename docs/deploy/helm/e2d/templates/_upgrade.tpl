@@ -19,6 +19,17 @@
 -}}
 {{- end -}}
 
+{{/*
+Flux's helm-controller before 1.7.0 crashes if a hook asks for its log. It may run in another
+Kubernetes cluster, but unlike a release of the helm command, its Helm library has no commit.
+*/}}
+{{- define "e2d.printsHookLog" -}}
+{{- $hasFlux := .Capabilities.APIVersions.Has "helm.toolkit.fluxcd.io/v2" -}}
+{{- $mode := .Values.upgradeHook.printLog | default "auto" -}}
+{{- $isCommand := and .Capabilities.HelmVersion.GitCommit (not $hasFlux) -}}
+{{- if or (eq $mode "always") (and (eq $mode "auto") $isCommand) }}true{{ end -}}
+{{- end -}}
+
 {{- define "e2d.readyHost" -}}
 {{ include "e2d.name" . }}-ready.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}

@@ -1,3 +1,6 @@
+{{- /* A rollback has its own Job, which leaves the log of a refused upgrade in place. */ -}}
+{{- range $action := list "upgrade" "rollback" }}
+{{- with $ }}
 {{- $inputs := include "e2d.checkInputs" . | fromJson -}}
 {{- $request := dict
   "name" (include "e2d.name" .)
@@ -6,25 +9,29 @@
   "readyHost" (include "e2d.readyHost" .)
   "installedDir" "/installed"
   "isUpgrade" .Release.IsUpgrade
+  "isRollback" (eq $action "rollback")
   "wanted" (include "e2d.release" . | fromJson)
   "needs" $inputs.needs
   "unseenPaths" $inputs.unseenPaths
--}}
+}}
+---
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ include "e2d.name" . }}-upgrade
+  name: {{ include "e2d.name" . }}-{{ $action }}
   namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "e2d.labels" . | nindent 4 }}
   annotations:
     # Argo CD may ignore Helm's hook annotations once a chart has one of its own.
-    argocd.argoproj.io/hook: PreSync
+    argocd.argoproj.io/hook: {{ ternary "Skip" "PreSync" $request.isRollback }}
     argocd.argoproj.io/hook-delete-policy: BeforeHookCreation,HookSucceeded
-    helm.sh/hook: pre-upgrade,pre-rollback
+    helm.sh/hook: pre-{{ $action }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    {{- if include "e2d.printsHookLog" . }}
     # The log of a shrink says how to get the members back if Helm fails afterwards.
     helm.sh/hook-output-log-policy: hook-failed,hook-succeeded
+    {{- end }}
 spec:
   backoffLimit: 0
   activeDeadlineSeconds: 1800
@@ -80,3 +87,5 @@ spec:
         {{- range $inputs.volumes }}
         - {{ toJson . }}
         {{- end }}
+{{- end }}
+{{- end }}
