@@ -81,7 +81,8 @@ async function probe(
     PATH: `${directory}:/usr/bin:/bin`,
     E2D_STATE_DIR: directory,
     POD_REVISION: 'r2',
-    POD_READY_HOST: 'e2d-ready.',
+    // The DaemonSet passes this flag, and has no Service of ready pods.
+    POD_READY_HOST: args.includes('--or-spare') ? '' : 'e2d-ready.',
   };
   return run('src/packaging/container/e2d-ready', args, env);
 }
@@ -108,6 +109,7 @@ test.each<[Etcd[], RegExp]>([
 test('S16: a member that ready pods reject is unready, so a rollout stops there', async () => {
   const cutOff: Etcd[] = ['leaderless', 'rejected', 'rejected'];
   expect(await probe(cutOff)).toContain('cannot ask 2 other voters');
+  expect(await probe(cutOff, {}, '--or-spare')).toContain('cannot ask 2 other voters');
   expect(await probe(cutOff, { worked: 'r1' })).toContain('cannot ask 2 other voters');
 });
 
