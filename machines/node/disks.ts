@@ -13,7 +13,8 @@ import { recordPeers } from './peers.ts';
 import type { Prepared } from './prepared.ts';
 
 export function recordPrepared(context: SupervisorContext, prepared: Prepared): SupervisorUpdate {
-  const { identity, data, peers = [], unheard, undiscovered } = prepared;
+  const { identity, data, peers = [], unheard, undiscovered, yieldedTo } = prepared;
+  const servingStrangers = yieldedTo ? [yieldedTo] : context.servingStrangers;
   return {
     identity,
     data,
@@ -24,7 +25,7 @@ export function recordPrepared(context: SupervisorContext, prepared: Prepared): 
     shutdownCheck: prepared.shutdownCheck,
     etcdVersion: prepared.etcdVersion,
     lastEtcdVersion: prepared.lastEtcdVersion,
-    ...recordPeers({ ...context, identity, data }, { peers, unheard, undiscovered }),
+    ...recordPeers({ ...context, identity, data, servingStrangers }, { peers, unheard, undiscovered }),
     send: [message('node.prepared', prepared)],
   };
 }

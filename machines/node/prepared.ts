@@ -14,6 +14,8 @@ export interface Prepared {
   readonly adoptedPid: number | null;
   /** The peers found so far. Absent in event logs of earlier versions. */
   readonly peers?: readonly Peer[];
+  /** The other cluster of a split, if it had the clients when this node last ran (S33). */
+  readonly yieldedTo?: string;
   /** As in the event `gossip.changed`. */
   readonly unheard?: EtcdWithoutGossip;
   readonly undiscovered?: readonly string[];

@@ -2,6 +2,7 @@ import { BehaviorSubject, Subject } from 'rxjs';
 import type { DataOwner } from '../../machines/disk-facts.ts';
 import type { Member } from '../../machines/facts.ts';
 import { affiliationOf } from '../../machines/lifecycle/foreign-nodes.ts';
+import { splitOf } from '../../machines/lifecycle/split.ts';
 import { type Announcement, announcementOf } from '../../machines/node/announcement.ts';
 import type { NodeSettings } from '../../machines/node/settings.ts';
 import { votersOf } from '../../machines/quorum.ts';
@@ -163,7 +164,8 @@ function ownerReader(host: ReadOnlyHost): (etcd: EtcdProcess | null) => Promise<
 
 /**
  * Returns a function that gossips this node's state whenever it changes. It adds what etcd's flags
- * forbid and the IDs of etcd processes, which the charts do not know.
+ * forbid and the IDs of etcd processes, which the charts do not know. It also stores to which
+ * cluster the node has announced that it yields (S33).
  */
 function announcer(resources: NodeResources<ReadOnlyHost>): (snapshot: NodeSnapshot) => void {
   let lastAnnounced: Announcement | null = null;
@@ -190,6 +192,9 @@ function announcer(resources: NodeResources<ReadOnlyHost>): (snapshot: NodeSnaps
     if (isSameData(announcement, lastAnnounced)) return;
     lastAnnounced = announcement;
     gossip.announce(announcement);
+    if (state.clusterId === null || state.status === 'stopping') return;
+    const ready = state.yields && splitOf(snapshot.context)?.other;
+    host.splitChoice?.keep(state.clusterId, ready?.clusterId ?? null);
   };
 }
 

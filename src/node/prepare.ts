@@ -74,7 +74,7 @@ async function readMachine(resources: NodeResources<Host>, signal: AbortSignal):
   const isMoved = identity.movedFrom !== undefined && adoptedPid === null && !identity.mayBeCopy;
   if (isMoved && !(await host.hasLastEtcdEnded())) identity = { ...identity, mayBeCopy: true };
   if (identity !== saved) await host.writeIdentity(identity);
-  if (identity.clusterId !== null) await lookAround(resources, signal);
+  const yieldedTo = identity.clusterId && (await lookAround(resources, identity.clusterId, signal));
   // Check the data last: installing etcd may take minutes, and a disk may be mounted meanwhile.
   const { data, occupied } = await host.inspectData();
   const { outdatedFlags, startedWith, fallback } = resources.etcd ?? {};
@@ -90,6 +90,7 @@ async function readMachine(resources: NodeResources<Host>, signal: AbortSignal):
     ...(fallback && { fallback }),
     ...(tlsListing === null ? {} : { tlsListing }),
     ...currentGossipState(resources),
+    ...(yieldedTo && { yieldedTo }),
     store: host.snapshots === null ? 'none' : 'unread',
     ...(host.shutdown && identity.lineage && identity.memberId
       ? { shutdownCheck: { kind: 'pending' } }
@@ -168,18 +169,29 @@ async function meetPeers(resources: NodeResources<Host>, identity: Identity): Pr
 }
 
 const lookAroundMs = 5_000;
+/** As long as a running node waits for a stopped cluster before it takes the clients. */
+const readyClusterWaitMs = 30_000;
 const lookAroundEveryMs = 20;
 
 /**
  * S33: gives gossip a moment to show another cluster with this label, before etcd is started or
- * reported ready. Silence delays the start only briefly (S9).
+ * reported ready. Silence delays the start only briefly (S9). Returns the cluster that had the
+ * clients before this start, if that was another one. It gets more time, as it may be restarting.
  */
-async function lookAround({ config, gossip, clock }: NodeResources<Host>, signal: AbortSignal) {
-  if (config.gossipLabel === null || gossip === null) return;
-  const untilMs = clock.nowMs() + lookAroundMs;
-  while (!gossip.hasLookedAround() && clock.nowMs() < untilMs) {
-    await pause(lookAroundEveryMs, clock, signal);
-  }
+async function lookAround(
+  { config, gossip, clock, host }: NodeResources<Host>,
+  ownId: string,
+  signal: AbortSignal,
+): Promise<string | null> {
+  if (config.gossipLabel === null || gossip === null) return null;
+  const readyId = host.splitChoice ? await host.splitChoice.read(ownId) : null;
+  const isDone = () =>
+    readyId === null
+      ? gossip.hasLookedAround()
+      : gossip.peers().some(({ clusterId }) => clusterId === readyId);
+  const untilMs = clock.nowMs() + (readyId === null ? lookAroundMs : readyClusterWaitMs);
+  while (!isDone() && clock.nowMs() < untilMs) await pause(lookAroundEveryMs, clock, signal);
+  return readyId;
 }
 
 /**

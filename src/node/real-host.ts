@@ -21,6 +21,7 @@ import { EtcdSelector } from '../cluster/local-member/etcd-selector.ts';
 import type { LaunchPlan } from '../cluster/local-member/host.ts';
 import { realEtcdHost, requestedChecksum } from '../cluster/local-member/real-etcd-host.ts';
 import { ungossipedEtcdFile } from '../cluster/peers/peerless-etcds-file.ts';
+import { splitChoiceFile } from '../cluster/peers/split-choice-file.ts';
 import { realRestoreHost } from '../cluster/restore/real-restore-host.ts';
 import { ReceiptManager } from '../cluster/restore/receipt-manager.ts';
 import { RestoreStaging } from '../cluster/restore/staging.ts';
@@ -92,8 +93,7 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
       ? backup?.realShutdownHost({ ...config, clock, etcdVersion, open: () => snapshots.open() })
       : undefined,
     processes: nodeProcesses(config.urls.peerAdvertise),
-    ungossipedEtcds: ungossipedEtcdFile(stateDir),
-    ...tlsListingOf(stateDir),
+    ...stateFilesOf(stateDir, warn),
     newNodeId: () => randomBytes(6).toString('hex'),
   } satisfies Host;
   return {
@@ -138,11 +138,13 @@ function preflightOf(config: NodeConfig, endpoints: EndpointPool, etcd: EtcdSele
     checkPlan(plan, { config, etcd, requestedChecksum: checksumOf }, signal);
 }
 
-function tlsListingOf(stateDir: string): Pick<Host, 'readTlsListing' | 'writeTlsListing'> {
+function stateFilesOf(stateDir: string, warn: (message: string) => void) {
   return {
+    ungossipedEtcds: ungossipedEtcdFile(stateDir),
+    splitChoice: splitChoiceFile(stateDir, warn),
     readTlsListing: () => readTlsListing(stateDir),
     writeTlsListing: (listing) => writeTlsListing(stateDir, listing),
-  };
+  } satisfies Partial<Host>;
 }
 
 /** Null unless the pod's manifest uses the probe `e2d-ready`. */

@@ -82,6 +82,16 @@ export const splitGuards: readonly Guard[] = [
     caughtBy: inSplit('moves no clients during an election or a restart'),
   },
   {
+    id: 'S33-split-stored',
+    rule: 'S33',
+    guard: 'a restarted node remembers which cluster had the clients',
+    prevents: 'A restart of both clusters sends the clients to other data.',
+    file: 'machines/node/disks.ts',
+    find: '[yieldedTo]',
+    without: '[]',
+    caughtBy: inSplit('leaves the clients to the same cluster after both have restarted'),
+  },
+  {
     id: 'S33-split-start',
     rule: 'S33',
     guard: 'old data is not started next to a cluster that serves',

@@ -96,6 +96,12 @@ describe('S33: two clusters with one gossip label', () => {
     await awaitRemedies(first, 'running', /n2 and n3/);
     await expectOnlyFirstServes();
 
+    await Promise.all(cluster.nodes.map((node) => node.stop()));
+    for (const node of others) start(node, ...seeds);
+    start(first, '-n', '1');
+    for (const node of others) await awaitRemedies(node, 'awaitingOperator', /same gossip label/);
+    await expectOnlyFirstServes();
+
     await follow(keepOld);
     expect(await first.gateway.list('/who')).toMatchObject([{ value: 'old' }]);
   });

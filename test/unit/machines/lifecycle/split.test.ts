@@ -40,10 +40,10 @@ function leader(own = labelled, overrides: Partial<Identity> = {}): ChartRun {
 }
 
 /** A member of c1 that starts with its data, and already sees these peers. */
-function started(peers: readonly Peer[], own = labelled): ChartRun {
+function started(peers: readonly Peer[], own = labelled, stored = {}): ChartRun {
   const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
   const data = { kind: 'readable', member: null, members } as const;
-  return new ChartRun(own).done('prepare', prepared({ identity: known, data, peers }));
+  return new ChartRun(own).done('prepare', prepared({ identity: known, data, peers, ...stored }));
 }
 
 describe('S33: a split', () => {
@@ -148,6 +148,14 @@ describe('S33: old data', () => {
     expect(run.context.decision).toMatchObject({ kind: 'ask', rule: 'S33' });
     expect(sees(run, other({ status: 'starting' })).running).not.toContain('launchEtcd');
     expect(sees(run, peer('c')).running).toContain('launchEtcd');
+  });
+
+  test('leaves the clients to the same cluster after both have restarted', () => {
+    const stored = { yieldedTo: 'c2' };
+    const run = started([other({ status: 'starting' })], labelled, stored);
+    expect(run.context.decision).toMatchObject({ kind: 'ask', rule: 'S33' });
+    expect(started([], labelled, stored).running).toContain('launchEtcd');
+    expect(started([other({ yields: true })], labelled, stored).running).toContain('launchEtcd');
   });
 
   test.each<[string, Peer[]]>([
