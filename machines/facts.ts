@@ -167,6 +167,8 @@ export interface Peer {
   readonly machine?: string;
   /** Its cloud has not returned that id yet, or the id did not fit into the gossip metadata. */
   readonly machineIsUnknown?: true;
+  /** A hash of the name of its pod's Kubernetes node. */
+  readonly hostMark?: string;
   /** The zone of its machine. */
   readonly zone?: string;
   /** The free space on the disk of its data directory, rounded down. */

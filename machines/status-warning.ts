@@ -6,6 +6,7 @@ export type WarningKind =
   | 'authentication'
   | 'auto-scaling'
   | 'backup'
+  | 'backup-dropped'
   | 'backup-store'
   | 'certificates'
   | 'cloud'

@@ -78,6 +78,7 @@ export function announcementOf(snapshot: Announced): Announcement {
     machine: settings.machine,
     machineIsUnknown: flag(settings.machineIsUnknown),
     zone: settings.zone,
+    hostMark: settings.hostMark,
     diskFreeBytes: context.probe?.diskFreeBytes,
     needsOperator: flag(needsOperator(snapshot)),
     unreachable: unreachableFrom(context),

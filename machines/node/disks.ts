@@ -25,7 +25,10 @@ export function recordPrepared(context: SupervisorContext, prepared: Prepared): 
     shutdownCheck: prepared.shutdownCheck,
     etcdVersion: prepared.etcdVersion,
     lastEtcdVersion: prepared.lastEtcdVersion,
-    ...recordPeers({ ...context, identity, data, servingStrangers }, { peers, unheard, undiscovered }),
+    ...recordPeers(
+      { ...context, identity, data, servingStrangers },
+      { peers, unheard, undiscovered },
+    ),
     send: [message('node.prepared', prepared)],
   };
 }

@@ -60,6 +60,8 @@ export interface NodeSettings extends MachinePlacement {
   /** Random in [0, 1), for the jitter of back-offs. */
   readonly jitter: number;
   readonly e2dVersion: string;
+  /** A hash of the name of this pod's Kubernetes node. It decides nothing. */
+  readonly hostMark?: string;
   /** Only words messages, and decides nothing. Absent outside e2d's image. */
   readonly platform?: Platform;
 }

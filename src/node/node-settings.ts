@@ -1,3 +1,4 @@
+import { digestOf } from '../../machines/digest.ts';
 import type { NodeSettings, SnapshotSettings } from '../../machines/node/settings.ts';
 import { usualLagEntries } from '../../machines/quorum.ts';
 import { e2dVersion } from '../base/config/e2d-version.ts';
@@ -20,6 +21,7 @@ export function settingsOf(
   perStart: Pick<NodeSettings, 'nonce' | 'jitter' | 'machine' | 'zone' | 'lifecycleHooks'>,
 ): NodeSettings {
   const platform = platformOf(process.env);
+  const kubernetesNode = process.env['POD_NODE_NAME'];
   return {
     peerUrl: config.urls.peerAdvertise,
     ...(config.tls?.migration ? { peerUrls: bothSchemesOf(config.urls.peerAdvertise) } : {}),
@@ -48,6 +50,7 @@ export function settingsOf(
     ...(config.kubernetesService && { kubernetesService: config.kubernetesService }),
     ...perStart,
     ...(config.zone === null ? {} : { zone: config.zone }),
+    ...(kubernetesNode && { hostMark: digestOf(kubernetesNode).slice(-8) }),
     e2dVersion: e2dVersion(),
     ...('pod' in platform && { platform }),
   };

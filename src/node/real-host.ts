@@ -10,6 +10,7 @@ import type { Log } from '../base/log/create-log.ts';
 import { throttledLogger } from '../base/log/throttled-logger.ts';
 import { AdoptionLegacy } from '../cluster/adoption/adoption-legacy.ts';
 import type { StoreManager } from '../cluster/backup/manager.ts';
+import { droppedStoreWarnings } from '../cluster/backup/reports/dropped-store.ts';
 import type { FileCertificateManager } from '../cluster/certificates/manager.ts';
 import { diskInspector } from '../cluster/disk/disk-inspector.ts';
 import { HiddenDataWatch } from '../cluster/disk/hidden-data.ts';
@@ -101,6 +102,7 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
     receipts,
     readiness,
     warnings: () => warningsOf(selector, [hiddenData, logPosition, wal, disk.disk], legacy),
+    droppedStore: await droppedStoreWarnings(config, markerLocation),
     installing: () => selector.installing,
     restoreProgress: () => staging.progress,
   };

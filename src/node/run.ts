@@ -267,6 +267,7 @@ function statusOf(
     ...warningsOfKind('authentication', warningsOf(reach.login)),
     ...(host.snapshots?.warnings() ?? []),
     ...host.warnings(),
+    ...host.droppedStore,
     ...warningsOfKind('readiness', warningsOf(host.readiness)),
     ...warningsOfKind('gossip', warningsOf(gossipKeys)),
     ...warningsOfKind('cloud', warningsOf(machine)),

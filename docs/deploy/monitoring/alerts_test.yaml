@@ -319,6 +319,17 @@ tests:
             exp_annotations: { summary: "The node on n2 needs an operator. Run \"e2d status\" there for the reason." }
           - exp_labels: { severity: warning, job: etcd, instance: n4 }
             exp_annotations: { summary: "The node on n4 needs an operator. Run \"e2d status\" there for the reason." }
+  - name: E2dBackupsTurnedOff
+    interval: 1m
+    input_series:
+      - { series: "e2d_store_dropped{job=\"etcd\",cluster=\"c1\",instance=\"n1\"}", values: "1x6 0" }
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: E2dBackupsTurnedOff
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, cluster: c1, instance: n1 }
+            exp_annotations: { summary: "This cluster had backups, but they are now off. Run \"e2d status\" on n1." }
+      - { eval_time: 7m, alertname: E2dBackupsTurnedOff, exp_alerts: [] }
   - name: E2dBackupStoreShared
     interval: 1m
     input_series:

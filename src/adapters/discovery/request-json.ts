@@ -133,7 +133,7 @@ export function send(
   const isSecure = url.startsWith('https:');
   const request = isSecure ? requestSecure : requestPlain;
   // Only the Kubernetes API has its own TLS settings, and it is never behind the proxy.
-  const agent = isSecure && options.tls === undefined ? cloudAgent() : undefined;
+  const agent = isSecure && options.tls === undefined && !signal.aborted ? cloudAgent() : undefined;
   const abortSignal = deadline(timeoutMs, signal);
   const unsubscribe = subscribe(abortSignal, () => agent?.destroy());
   return new Promise<HttpResponse>((resolve, reject) => {

@@ -333,6 +333,12 @@ export const options = {
   }),
 
   ...snapshotOptions,
+  'without-backups': option(kinds.toggle, {
+    group: 'Backup store',
+    help: 'confirm that a cluster which had a backup store needs none, and end the warning',
+    default: 'false',
+    field: 'node.wantsNoBackups',
+  }),
   'restore-from': option(
     { ...kinds.file, allowed: 'a URL or a path', placeholder: 'SOURCE' },
     {

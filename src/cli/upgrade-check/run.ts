@@ -134,7 +134,11 @@ async function checkFirstInstallation(
 }
 
 /** Returns true if the upgrade may continue. */
-function printVerdict({ findings, override }: UpgradeVerdict, { isRollback }: UpgradeRequest, deps: CheckDeps): boolean {
+function printVerdict(
+  { findings, override }: UpgradeVerdict,
+  { isRollback }: UpgradeRequest,
+  deps: CheckDeps,
+): boolean {
   const { out } = deps.terminal;
   const isRefused = blockersIn(findings).length > 0;
   for (const finding of findings) {

@@ -156,12 +156,14 @@ const announcementSchema = z
       .catch(undefined),
     text.optional().catch(undefined),
     fingerprints,
+    fingerprints,
   ])
   .rest(z.unknown());
 
 /**
  * Encodes a node's announcement as gossip metadata, in a positional JSON array. If it does not fit,
  * fields are shortened or dropped in this order:
+ * - the Kubernetes node, which only a warning needs
  * - the IDs of etcd processes, without which a revert is not ruled out (S35)
  * - the fallback message, the free disk space, the list of unreachable members, the zone
  * - the machine, which then counts as unknown (S2)
@@ -173,13 +175,14 @@ const announcementSchema = z
  * it is still too long. That is a configuration error, caused by very long names.
  */
 export function encodeAnnouncement(announcement: Announcement): Uint8Array | null {
-  const { runs, ...withoutRuns } = announcement;
+  const { hostMark, ...withoutHost } = announcement;
+  const { runs, ...withoutRuns } = withoutHost;
   // A fallback message is shortened to fill the space that is left.
   const whole =
-    runs && announcement.fallback === undefined
+    (runs ?? hostMark) && announcement.fallback === undefined
       ? encodeIfFits(fieldsOf(announcement, announcement.unreachable.length))
       : null;
-  return whole ?? encodeShortened(withoutRuns);
+  return whole ?? (hostMark ? encodeAnnouncement(withoutHost) : encodeShortened(withoutRuns));
 }
 
 function encodeShortened(announcement: Announcement): Uint8Array | null {
@@ -302,6 +305,7 @@ function appendedFields(announcement: Announcement): readonly unknown[] {
     other.fallback,
     other.sourceMark,
     other.runs?.join(''),
+    other.hostMark,
   ];
   const fields = [parentLineage, fit, end, log?.revision, flagBits, storeUrl, ancestors, ...tail];
   const empty = ['', '', 0, null, 0, '', '', '', '', '', '', '', '', '', '', '', 0, '', '', ''];
@@ -374,6 +378,7 @@ function announcementIn(fields: unknown): Announcement | null {
     fallback,
     sourceMark,
     runs,
+    hostMark,
   ] = tail;
   return {
     nodeId,
@@ -396,6 +401,7 @@ function announcementIn(fields: unknown): Announcement | null {
     ...(kin ? { kin: kin.match(/.{8}/g) ?? [] } : {}),
     ...(memberMarks ? { memberMarks: memberMarks.match(/.{8}/g) ?? [] } : {}),
     ...(machine ? { machine } : {}),
+    ...(hostMark ? { hostMark } : {}),
     ...(zone ? { zone } : {}),
     ...(storeContent ? { storeContent } : {}),
     ...(lostMember ? { lostMember } : {}),

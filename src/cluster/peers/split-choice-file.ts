@@ -10,7 +10,10 @@ import type { SplitChoiceStore } from './host.ts';
 const choiceSchema = z.object({ ownId: z.string(), readyId: z.string() });
 
 /** An unreadable file counts as no choice, because a member with data must start anyway. */
-export function splitChoiceFile(stateDir: string, warn: (message: string) => void): SplitChoiceStore {
+export function splitChoiceFile(
+  stateDir: string,
+  warn: (message: string) => void,
+): SplitChoiceStore {
   const path = join(stateDir, 'split.json');
   let kept = '';
   let writing: Promise<void> = Promise.resolve();

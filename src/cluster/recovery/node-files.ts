@@ -31,6 +31,7 @@ const stateFiles = [
   'last-end.json',
   'last-etcd.json',
   'peers.json',
+  'split.json',
   'tls-migration.json',
   'unheard.json',
 ];

@@ -77,7 +77,7 @@ function withClusterLabel(one: Gauge, cluster: string | null): Gauge {
 }
 
 function nodeGauges(report: StatusReport): readonly Gauge[] {
-  const { node, quorum, cluster, leader, members, safeToStopOne, waitingFor, warnings } = report;
+  const { node, quorum, cluster, leader, members, safeToStopOne, waitingFor } = report;
   const count = (subset: readonly MemberReport[]) => [
     { labels: { role: 'voter' }, value: subset.filter(({ learner }) => !learner).length },
     { labels: { role: 'learner' }, value: subset.filter(({ learner }) => learner).length },
@@ -142,7 +142,18 @@ function nodeGauges(report: StatusReport): readonly Gauge[] {
       'Whether another cluster has the same gossip label and shares the address of a member.',
       Number(report.split !== undefined),
     ),
+    ...warningGauges(report),
+  ];
+}
+
+function warningGauges({ warnings, warningKinds }: StatusReport): readonly Gauge[] {
+  return [
     gauge('e2d_warnings', 'Number of warnings in the status of this node.', warnings.length),
+    gauge(
+      'e2d_store_dropped',
+      'Whether this node had a backup store, and now has none without a confirmation.',
+      Number(warningKinds?.includes('backup-dropped') ?? false),
+    ),
   ];
 }
 

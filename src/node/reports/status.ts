@@ -90,6 +90,7 @@ import { failsHandshake } from './health.ts';
 import { describeNextStep, isStuck, type NextStepInputs } from './next-step.ts';
 import { pauseReport } from './pause.ts';
 import { rivalWarning } from './rival-warning.ts';
+import { sharedHostWarning } from './shared-host-warning.ts';
 import { splitReport } from './split.ts';
 import { failedStartWait, type PreviousFailure, waitWithoutEvidence } from './unknown-waits.ts';
 import {
@@ -570,7 +571,7 @@ function minorWarnings(
   return [
     ...warningsOfKind('tls-migration', [tlsProgress(context)]),
     ...warningsOfKind('backup', [olderPeersWarning(context)]),
-    ...warningsOfKind('configuration', [restoreFromWarning(context)]),
+    ...warningsOfKind('configuration', [restoreFromWarning(context), sharedHostWarning(context)]),
     ...warningsOfKind('gossip', foreignNodesWarning(context)),
     ...warningsOfKind('last-failure', fault),
   ];

@@ -304,6 +304,7 @@ describe.skipIf(!hasKubernetes || !hasHelm)('the Helm chart', () => {
     expect(await warningsOf({ securityContext: { allowPrivilegeEscalation: true } })).toEqual([
       expect.stringMatching(/^StatefulSet: .*restricted/),
       expect.stringMatching(/^Job: .*restricted/),
+      expect.stringMatching(/^Job: .*restricted/),
     ]);
   });
 });

@@ -221,7 +221,9 @@ describe.skipIf(!hasHelm)('the Helm chart', () => {
       .map((one) => podOf([one]));
     expect(pods[0]?.['metadata']).not.toEqual(pods[1]?.['metadata']);
     const withIds = objects.filter(({ yaml }) => /"(runAsUser|runAsGroup|fsGroup)"/.test(yaml));
-    expect(withIds.map(({ yaml }) => /charts\/(\w+)/.exec(yaml)?.[1])).toEqual(Array(3).fill('main'));
+    expect(withIds.map(({ yaml }) => /charts\/(\w+)/.exec(yaml)?.[1])).toEqual(
+      Array(3).fill('main'),
+    );
   });
 
   test('says in its notes which protections are off', () => {

@@ -171,7 +171,8 @@ interface Agents {
 /** Creates the HTTP agents for a service that needs its own CA or proxy. */
 async function agentsFor({ caCertFile, proxy }: S3Settings): Promise<Agents> {
   const trust = caCertFile === undefined ? {} : { ca: await readCaCertificates(caCertFile) };
-  if (proxy === undefined) return { httpsAgent: cloudAgent({ keepAlive: true, ...trust }) ?? trust };
+  if (proxy === undefined)
+    return { httpsAgent: cloudAgent({ keepAlive: true, ...trust }) ?? trust };
   const { HttpsProxyAgent } = await import('https-proxy-agent');
   const agent = new HttpsProxyAgent(proxy, { keepAlive: true, ...trust });
   // The constructor's options apply to the proxy connection. These apply to the service behind it.

@@ -21,8 +21,9 @@ afterEach(() => {
 
 const forbidden = 'HTTP/1.1 403 Forbidden\r\n\r\n';
 
-/** Every name resolves to `directHost`. The server listens only on 127.0.0.1. */
-async function startNetwork(directHost = new LoopbackBlock().next()) {
+/** Every name resolves to loopback. `direct` is what a connection without the proxy finds. */
+async function startNetwork(direct: 'open' | 'silent' | 'refused' = 'refused') {
+  const directHost = direct === 'open' ? '127.0.0.1' : new LoopbackBlock().next();
   const directory = mkdtempSync(join(tmpdir(), 'e2d-proxy-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const site = await startReleaseSite(directory);
@@ -34,6 +35,9 @@ async function startNetwork(directHost = new LoopbackBlock().next()) {
     const address = isIP(name) ? name : directHost;
     setImmediate(() => done(null, all ? [{ address, family: 4 }] : address, 4));
   };
+  const firewall = createServer((socket) => socket.on('error', () => null).resume());
+  if (direct === 'silent') await once(firewall.listen(site.port, directHost), 'listening');
+  onTestFinished(() => void firewall.close());
   vi.spyOn(dns as { lookup: LookupFunction }, 'lookup').mockImplementation(lookup);
   const endpoint = `https://${proxiedHost}:${site.port}`;
   const readFromS3 = async () => {
@@ -41,13 +45,11 @@ async function startNetwork(directHost = new LoopbackBlock().next()) {
     const s3 = { ...noSettings, endpoint, accessKey, region: 'r', caCertFile: site.caFile };
     return readText((await openStore('s3://backups/etcd', { s3 })).objects, 'key');
   };
-  return { proxy, endpoint, readFromS3, directHost, port: site.port };
+  return { proxy, endpoint, readFromS3, firewall, port: site.port };
 }
 
 test('S3 uses the proxy if a direct connection gets no answer', async () => {
-  const { proxy, readFromS3, directHost, port } = await startNetwork();
-  const firewall = createServer((socket) => socket.resume());
-  await once(firewall.listen(port, directHost), 'listening');
+  const { proxy, readFromS3, firewall, port } = await startNetwork('silent');
   expect(await readFromS3()).toBe('value');
   const authorization = `Basic ${btoa('bob:secret')}`;
   expect(proxy.tunnels).toContainEqual({ to: `${proxiedHost}:${port}`, authorization });
@@ -86,7 +88,7 @@ test('a request that waits for the proxy can be cancelled', async () => {
 });
 
 test('a private S3 endpoint works although NO_PROXY does not list it', async () => {
-  const { proxy, readFromS3 } = await startNetwork('127.0.0.1');
+  const { proxy, readFromS3 } = await startNetwork('open');
   proxy.refusal = forbidden;
   expect(await readFromS3()).toBe('value');
 });

@@ -32,6 +32,7 @@ describe('defaults', () => {
       zone: null,
       kubernetesService: null,
       answersLifecycleHooks: false,
+      wantsNoBackups: false,
       gossipLabel: null,
       requiredSize: 1,
       healthCheckIntervalMs: 60_000,

@@ -223,6 +223,7 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
   ],
   'restore-policy': [['ask', /auto or manual/]],
   'restore-from': [['a\u0007b', /a URL or a path/]],
+  'without-backups': [['maybe', /true or false/]],
   'restore-point': [
     ['10m', /latest, a revision, a time/],
     ['2026-11-21T10:00:00', /latest, a revision, a time/],

@@ -59,6 +59,8 @@ describe('the metrics', () => {
   test('of a node that takes no snapshots and has no backup store', () => {
     const found = samples(surveying);
     expect(found).toMatchObject({ e2d_up: 1, e2d_waiting: 1, e2d_warnings: 0 });
+    const dropped = samples({ ...surveying, warningKinds: ['backup-dropped'] });
+    expect([found['e2d_store_dropped'], dropped['e2d_store_dropped']]).toEqual([0, 1]);
     expect(found['e2d_quorum{state="unknown"}']).toBe(1);
     expect(Object.keys(found).filter((name) => /snapshot|members/.test(name))).toEqual([]);
   });

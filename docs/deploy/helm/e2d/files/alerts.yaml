@@ -127,6 +127,11 @@ groups:
         for: 1d
         labels: { severity: warning }
         annotations: { summary: "No backup has ever passed a restore test." }
+      - alert: E2dBackupsTurnedOff
+        expr: e2d_store_dropped == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "This cluster had backups, but they are now off. Run \"e2d status\" on {{ $labels.instance }}." }
       - alert: E2dBackupStoreShared
         expr: max by (job, cluster) (e2d_backup_store_other_clusters) > 0
         labels: { severity: warning }

@@ -57,6 +57,9 @@ spec:
           valueFrom: { fieldRef: { fieldPath: metadata.name } }
         - name: POD_NAMESPACE
           valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+        # With this, e2d warns if too many members share a node.
+        - name: POD_NODE_NAME
+          valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
         # The readiness probe needs these three. The revision changes with every new pod template.
         - name: POD_REVISION
           valueFrom: { fieldRef: { fieldPath: "metadata.labels['controller-revision-hash']" } }
