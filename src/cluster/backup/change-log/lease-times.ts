@@ -4,8 +4,11 @@ import type { LogSource } from './log-source.ts';
 
 /** A follower forwards each concurrent query to the leader on a connection of its own. */
 const maxEarlyQueries = 64;
-/** S17: on a busy machine, each of them also waits until e2d has handled the others. */
-const earlyTimeoutMs = 10_000;
+/**
+ * On a busy machine, each of them also waits until e2d has handled the others (S17). But a query
+ * and its retry must end well within `lastChangesDeadlineMs`, or a stop loses the segment (S30).
+ */
+const earlyTimeoutMs = 4_000;
 /** Forgetting a lease is harmless: it is queried again. */
 const maxRememberedLeases = 100_000;
 

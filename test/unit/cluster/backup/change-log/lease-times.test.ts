@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { lastChangesDeadlineMs } from '../../../../../machines/backup/lifetime.ts';
 import { LeaseTimes } from '../../../../../src/cluster/backup/change-log/lease-times.ts';
 
 const { signal } = new AbortController();
@@ -39,4 +40,18 @@ test('each lease is queried once, 64 in a round trip', async () => {
 
 test('leases keep their TTLs if all open queries fail', async () => {
   expect((await lookUp({ failedQueries: 64 })).leases).toEqual(realLeases);
+});
+
+test('S30: a query that hangs twice leaves a stop time to store the write', async () => {
+  let waitedMs = 0;
+  const times = new LeaseTimes({
+    async grantedTime(_, { timeoutMs = 2_000 } = {}) {
+      waitedMs += timeoutMs;
+      throw new Error('deadline exceeded');
+    },
+  });
+  times.expect(['1']);
+  const leases = await times.firstSeenIn([{ ...put, leaseId: '1' }], signal);
+  expect(leases).toEqual([{ id: '1', grantedSeconds: null }]);
+  expect(waitedMs).toBeLessThan(lastChangesDeadlineMs);
 });
