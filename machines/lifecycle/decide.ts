@@ -343,7 +343,9 @@ function waitForOthersData(facts: LifecycleFacts): Decision | null {
 /** S1: such a disk may be empty or have the newest data, so it is too early for a recovery. */
 function adviceOnUncheckedDisks(peers: readonly Peer[]) {
   const on = peers.map(({ name }) => name);
-  const text = words`${runOn(on, 'status')} to see why, and mount, repair or replace the disk.`;
+  const caution =
+    'The disk may have the only copy, so replace it only if it cannot be mounted or read.';
+  const text = words`${runOn(on, 'status')} to see why. ${caution}`;
   return {
     reason: `${joinWithAnd(on)} may have data, but cannot check that now`,
     remedies: [takeAction('repair-disk', text, on)],

@@ -783,6 +783,11 @@ test.each(['lost', 'unknown'] as const)(
   },
 );
 
+test('S37: the advice for an unchecked disk warns that it may have the only copy', () => {
+  const peers = [peer('b', { data: 'unknown' }), peer('c', { data: 'lost' })];
+  expect(JSON.stringify(decide(lifecycleFacts({ peers })))).toContain('only copy');
+});
+
 test('S2: a node that waits for too few data holders says how to recover', () => {
   const holder = peer('b', { data: 'readable', clusterId: 'c1' });
   const beside = (...peers: LifecycleFacts['peers']) => decide(lifecycleFacts({ peers }));
