@@ -9,10 +9,10 @@ import { BusyLog, saveEmptySnapshot } from '../../support/busy-backup.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import {
+  buildRelease,
   hasCommit,
   latestReleaseCommit,
   secondReleaseCommit,
-  unpackRelease,
 } from '../../support/other-e2d.ts';
 import { fileTestStore } from '../../support/shelf.ts';
 import { testedE2d } from '../../support/test-node.ts';
@@ -64,7 +64,7 @@ test.for([latestReleaseCommit, secondReleaseCommit])(
   '%s restores the latest revision from a compacted backup store',
   async (commit, { skip }) => {
     skip(!hasCommit(commit), 'the history is not here');
-    const program = unpackRelease(commit, await mkdtemp(join(directory, 'release-')));
+    const program = await buildRelease(commit, await mkdtemp(join(directory, 'release-')));
     await expectLatestRestored(program, commit);
   },
 );

@@ -6,7 +6,7 @@ import { identityPath } from '../../../src/adapters/etcd/data-dir/identity-file.
 import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import { expectEqualData } from '../../support/cluster-assertions.ts';
 import { watchForDisruption } from '../../support/disruption.ts';
-import { buildFirstRelease, hasFirstReleaseCommit, laterE2d } from '../../support/other-e2d.ts';
+import { buildRelease, firstReleaseCommit, hasCommit, laterE2d } from '../../support/other-e2d.ts';
 import { type TestNode, testedE2d } from '../../support/test-node.ts';
 
 type Program = TestNode['program'];
@@ -73,10 +73,10 @@ test('S16: e2d can be downgraded and upgraded again, and keeps the later version
 test('S12, S16: e2d can be swapped with an earlier version, and a mixed cluster replaces lost disks', async ({
   skip,
 }) => {
-  skip(!hasFirstReleaseCommit(), 'the history is not here');
+  skip(!hasCommit(firstReleaseCommit), 'the history is not here');
   const directory = mkdtempSync(join(tmpdir(), 'e2d-earlier-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const earlier = buildFirstRelease(directory);
+  const earlier = await buildRelease(firstReleaseCommit, directory);
   const cluster = await startClusterWith(earlier);
   await replaceAll(cluster, testedE2d);
   await replaceAll(cluster, earlier);

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import { defaultEtcdVersion } from '../../support/etcd-versions.ts';
-import { firstChartReleaseCommit, unpackRelease } from '../../support/other-e2d.ts';
+import { buildRelease, firstChartReleaseCommit } from '../../support/other-e2d.ts';
 import { checksumFile, otherArch, ownArch, startReleaseSite } from '../../support/release-site.ts';
 import { type TestNode, testedE2d } from '../../support/test-node.ts';
 import { writeFakeEtcd } from '../adapters/etcd/binaries/fake-etcd.ts';
@@ -45,7 +45,7 @@ test('S23: all nodes, also a replaced one, get the same bytes of a release that 
   const [n1, n3] = [cluster.node(0), cluster.node(2)];
   const oldDirectory = join(cluster.directory, 'old');
   mkdirSync(oldDirectory);
-  const oldE2d = unpackRelease(firstChartReleaseCommit, oldDirectory);
+  const oldE2d = await buildRelease(firstChartReleaseCommit, oldDirectory);
   for (const node of cluster.nodes) start(node, node === n3 ? oldE2d : testedE2d);
   await cluster.isHealthy(cluster.nodes, 120_000);
   for (const node of cluster.nodes) await node.isSettled();

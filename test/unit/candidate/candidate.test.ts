@@ -4,14 +4,16 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { readProjectFile } from '../../architecture/project-files.ts';
 import { type Attempt, chooseSeeds, nameOf, readAttempts } from '../../candidate/attempts.ts';
 import { countsLine, steps, stepsNamed } from '../../candidate/steps.ts';
+import { bundleProgram } from '../../support/bundle-program.ts';
 
 describe('npm run candidate', () => {
   let project: string;
+  let script: string;
   const pathOf = (name = '') => join(project, 'coverage/candidate', name);
   const report = () => readFileSync(pathOf('report.md'), 'utf8');
   const outcomes = () => readAttempts(pathOf()).map(({ step, outcome }) => `${step} ${outcome}`);
@@ -26,15 +28,19 @@ describe('npm run candidate', () => {
   }
 
   function start(args: readonly string[], env: Record<string, string> = {}) {
-    const script = join(import.meta.dirname, 'cheap-candidate.ts');
-    const loader = ['--import', import.meta.resolve('tsx')];
     const options = { cwd: project, env: { ...process.env, ...env } };
-    const child = spawn(process.execPath, [...loader, script, ...args], options);
+    const child = spawn(process.execPath, [script, ...args], options);
     const ended = Promise.all([once(child, 'exit'), text(child.stdout), text(child.stderr)]);
     return { child, result: ended.then(([[code], stdout, stderr]) => ({ code, stdout, stderr })) };
   }
 
   const run = (...args: Parameters<typeof start>) => start(...args).result;
+
+  beforeAll(async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'e2d-candidate-'));
+    [, script] = await bundleProgram(join(import.meta.dirname, 'cheap-candidate.ts'), directory);
+    return () => rmSync(directory, { recursive: true });
+  });
 
   beforeEach(() => {
     project = mkdtempSync(join(tmpdir(), 'e2d-candidate-'));

@@ -7,7 +7,7 @@ import { readKeysAt } from '../../../../src/adapters/etcd/data-dir/database-keys
 import { BackupProcess } from '../../../support/backup-process.ts';
 import { stableLeader, TestCluster } from '../../../support/cluster.ts';
 import type { StoredKey } from '../../../support/etcd-gateway.ts';
-import { hasCommit, latestReleaseCommit, unpackRelease } from '../../../support/other-e2d.ts';
+import { buildRelease, hasCommit, latestReleaseCommit } from '../../../support/other-e2d.ts';
 import { identityOf, waitForNewLineage } from '../../../support/recovery.ts';
 import { type TestNode, testedE2d } from '../../../support/test-node.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
@@ -117,9 +117,9 @@ async function backUpOn(node: TestNode, cluster: TestCluster): Promise<number> {
 describe.skipIf(!hasCommit(latestReleaseCommit))('an upgrade from the latest release', () => {
   let directory: string;
   let released: Program;
-  beforeAll(() => {
+  beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'e2d-released-'));
-    released = unpackRelease(latestReleaseCommit, directory);
+    released = await buildRelease(latestReleaseCommit, directory);
   });
   afterAll(() => rmSync(directory, { recursive: true }));
 
