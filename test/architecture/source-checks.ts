@@ -24,7 +24,7 @@ export function findLongFunctions({ path, text }: SourceFile): readonly Violatio
 export function findWideLines({ path, text }: SourceFile): readonly Violation[] {
   const lines = text.split('\n');
   const wide = lines.flatMap((line, index) =>
-    columnsOf(line) > LIMITS.columns ? [index + 1] : [],
+    line.length > LIMITS.columns && columnsOf(line) > LIMITS.columns ? [index + 1] : [],
   );
   if (wide.length === 0) {
     return [];
@@ -179,15 +179,21 @@ function isGlobalUse(node: ts.Identifier): boolean {
   );
 }
 
+let lastParsed: ts.SourceFile | undefined;
+
+/** Consecutive checks of one file share its syntax tree. */
 function parse(path: string, text: string): ts.SourceFile {
-  return ts.createSourceFile(path, text, ts.ScriptTarget.ES2023, true);
+  if (lastParsed?.fileName !== path || lastParsed.text !== text) {
+    lastParsed = ts.createSourceFile(path, text, ts.ScriptTarget.ES2023, true);
+  }
+  return lastParsed;
 }
 
 function nodesOf(node: ts.Node): readonly ts.Node[] {
   const nodes: ts.Node[] = [];
   const visit = (one: ts.Node): void => {
     nodes.push(one);
-    ts.forEachChild(one, visit);
+    one.forEachChild(visit);
   };
   visit(node);
   return nodes;

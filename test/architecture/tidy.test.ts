@@ -1,5 +1,5 @@
-import { describe, expect, test } from 'vitest';
-import { projectFiles, readFiles } from './project-files.ts';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { projectFiles, readFiles, type SourceFile } from './project-files.ts';
 import {
   type Ban,
   findBanned,
@@ -8,6 +8,7 @@ import {
   findSentenceMatches,
   findSpreadArguments,
   findWideLines,
+  type Violation,
 } from './source-checks.ts';
 import { findMarkers, findPrivateNames, findTitleProblems, findVagueNames } from './text-checks.ts';
 
@@ -78,39 +79,36 @@ const READS_OUTSIDE_TEXT = [
 const FORMATS_OUTPUT = ['src/cli/inspect/screen.ts'];
 
 describe('the code', () => {
-  test('has no long functions', () => {
-    expect(readFiles(CODE).flatMap(findLongFunctions)).toEqual([]);
+  const product = /^(src|machines)\//;
+  const mayMatchWords = ({ path }: SourceFile) =>
+    [...READS_OUTSIDE_TEXT, ...FORMATS_OUTPUT].some((start) => path.startsWith(start));
+  const rules: Record<string, [paths: RegExp, find: (file: SourceFile) => readonly Violation[]]> = {
+    'has no long functions': [CODE, findLongFunctions],
+    'keeps its lines short': [/\.ts$/, findWideLines],
+    'gets time, randomness and output only from the allowed sources': [
+      /^src\//,
+      (file) => findBanned(file, bans),
+    ],
+    'does not spread stored data into arguments': [STORED_DATA, findSpreadArguments],
+    'does not branch on the words of a message': [
+      product,
+      (file) => (mayMatchWords(file) ? [] : findSentenceMatches(file)),
+    ],
+    'suggests a command for another node only as a step': [product, findProseForOtherNodes],
+    'of the charts is pure': [/^machines\//, (file) => findBanned(file, impurities)],
+  };
+  const found: Record<string, Violation[]> = {};
+
+  // Going file by file parses each file only once.
+  beforeAll(() => {
+    for (const file of readFiles(/\.ts$/)) {
+      for (const [rule, [paths, find]] of Object.entries(rules)) {
+        if (paths.test(file.path)) found[rule] = [...(found[rule] ?? []), ...find(file)];
+      }
+    }
   });
 
-  test('keeps its lines short', () => {
-    expect(readFiles(/\.ts$/).flatMap(findWideLines)).toEqual([]);
-  });
-
-  test('gets time, randomness and output only from the allowed sources', () => {
-    const files = readFiles(/^src\/.*\.ts$/);
-    expect(files.flatMap((file) => findBanned(file, bans))).toEqual([]);
-  });
-
-  test('does not spread stored data into arguments', () => {
-    expect(readFiles(STORED_DATA).flatMap(findSpreadArguments)).toEqual([]);
-  });
-
-  test('does not branch on the words of a message', () => {
-    const exempt = [...READS_OUTSIDE_TEXT, ...FORMATS_OUTPUT];
-    const files = readFiles(/^(src|machines)\/.*\.ts$/).filter(
-      ({ path }) => !exempt.some((start) => path.startsWith(start)),
-    );
-    expect(files.flatMap(findSentenceMatches)).toEqual([]);
-  });
-
-  test('suggests a command for another node only as a step', () => {
-    expect(readFiles(/^(src|machines)\/.*\.ts$/).flatMap(findProseForOtherNodes)).toEqual([]);
-  });
-
-  test('of the charts is pure', () => {
-    const files = readFiles(/^machines\/.*\.ts$/);
-    expect(files.flatMap((file) => findBanned(file, impurities))).toEqual([]);
-  });
+  for (const rule of Object.keys(rules)) test(rule, () => expect(found[rule]).toEqual([]));
 });
 
 describe('the project', () => {

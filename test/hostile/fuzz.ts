@@ -80,7 +80,8 @@ export async function fuzz(target: Target, budget: Budget): Promise<FuzzStats> {
   const unhandled: unknown[] = [];
   const recordUnhandled = (reason: unknown) => unhandled.push(reason);
   process.on('unhandledRejection', recordUnhandled).on('uncaughtException', recordUnhandled);
-  const before = retainedBytes();
+  collectGarbage();
+  const before = usedBytes();
   const startedMs = performance.now();
   let [inputs, taken, slowestMs] = [0, 0, 0];
   try {
@@ -111,7 +112,9 @@ export async function fuzz(target: Target, budget: Budget): Promise<FuzzStats> {
     // An unhandled rejection is reported in a later turn of the event loop.
     await new Promise((resolve) => setTimeout(resolve, 5));
     if (unhandled.length > 0) throw unhandled[0];
-    const retained = retainedBytes() - before;
+    // A collection is slow, and can only lower the result.
+    if (usedBytes() - before > maxRetainedBytes) collectGarbage();
+    const retained = usedBytes() - before;
     if (retained > maxRetainedBytes) throw new Error(`${target.name} keeps ${retained} bytes`);
   } finally {
     process.off('unhandledRejection', recordUnhandled).off('uncaughtException', recordUnhandled);
@@ -169,9 +172,7 @@ async function failOnHang(work: Promise<unknown>): Promise<void> {
   await Promise.race([work, hung]).finally(() => clearTimeout(timer));
 }
 
-/** Returns the memory in use after garbage collection. */
-function retainedBytes(): number {
-  collectGarbage();
+function usedBytes(): number {
   const { heapUsed, external } = process.memoryUsage();
   return heapUsed + external;
 }

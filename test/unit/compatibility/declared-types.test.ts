@@ -1,10 +1,20 @@
 import { resolve } from 'node:path';
-import { expect, test } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import { DeclaredTypes } from './declared-types.ts';
 import { fixturePath, readFixture, releases } from './releases.ts';
 
 const application = fixturePath('3c31f5e0', 'shop.mjs');
-const current = new DeclaredTypes(resolve(import.meta.dirname, '../../..'), [application]);
+let fields: Record<string, string>;
+let exported: string[];
+let typeErrors: string[];
+
+// Only the results are kept. The compiler's heap would slow down later tests of this process.
+beforeAll(() => {
+  const current = new DeclaredTypes(resolve(import.meta.dirname, '../../..'), [application]);
+  fields = current.jsonFields();
+  exported = current.e2dbExports();
+  typeErrors = current.typeErrors(application);
+});
 
 /** An enumeration may gain values. A field may not lose one, or gain a type such as `null`. */
 function isCompatible(released: string, now: string): boolean {
@@ -18,7 +28,6 @@ function isCompatible(released: string, now: string): boolean {
 }
 
 test.each(releases)('the reports keep the JSON fields and values of %s', (release) => {
-  const fields = current.jsonFields();
   const broken = Object.entries<string>(readFixture(release, 'types.json').jsonFields)
     .filter(([path, was]) => !isCompatible(was, fields[path] ?? 'missing'))
     .map(([path, was]) => `${path} was ${was}, and is ${fields[path] ?? 'missing'}`);
@@ -28,14 +37,13 @@ test.each(releases)('the reports keep the JSON fields and values of %s', (releas
 test.each(['b13c2c379', 'd58f1403', '1e7bd644', '3c31f5e0'])(
   'e2db keeps the exports, members and error codes of %s',
   (release) => {
-    const exported = current.e2dbExports();
     const released: string[] = readFixture(release, 'types.json').e2dbExports;
     expect(released.filter((name) => !exported.includes(name))).toEqual([]);
   },
 );
 
 test('an application written for the e2db of 3c31f5e0 still passes the type check', () => {
-  expect(current.typeErrors(application)).toEqual([]);
+  expect(typeErrors).toEqual([]);
 });
 
 test.each([

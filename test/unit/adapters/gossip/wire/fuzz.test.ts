@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compress } from '../../../../../src/adapters/gossip/wire/compression.ts';
@@ -57,13 +58,14 @@ const wrapped = fc
   );
 const hostile = fc.oneof(noise, typedNoise, mutated, wrapped);
 
+// These checks make so many assertions that `expect` would take longer than the decoders.
 function checkPacket(bytes: Uint8Array): void {
   const before = Buffer.from(bytes);
   for (const options of [{}, { keyring }, { keyring, acceptPlaintext: true }, { label: 'lbl' }]) {
     const { problems } = decodePacket(bytes, options);
-    expect(problems.filter(({ code }) => code === 'internal')).toEqual([]);
+    assert.ifError(problems.find(({ code }) => code === 'internal'));
   }
-  expect(before.equals(bytes)).toBe(true);
+  assert.equal(before.equals(bytes), true);
 }
 
 function checkStream(bytes: Uint8Array, cut: number): void {
@@ -72,10 +74,10 @@ function checkStream(bytes: Uint8Array, cut: number): void {
       const decoder = new StreamDecoder({ role, ...options });
       decoder.push(bytes.subarray(0, cut));
       const pieces = decodeToEnd(decoder, bytes.subarray(cut));
-      expect(pieces.kind === 'problem' ? pieces.problem.code : '').not.toBe('internal');
+      assert.notEqual(pieces.kind === 'problem' ? pieces.problem.code : '', 'internal');
       // The result must not depend on how the input is split.
       const whole = decodeToEnd(new StreamDecoder({ role, ...options }), bytes);
-      expect(pieces).toEqual(whole);
+      assert.deepEqual(pieces, whole);
     }
   }
 }
