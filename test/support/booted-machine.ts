@@ -43,7 +43,7 @@ export class BootedMachine {
   }
 
   /** Runs a shell script on the machine and returns its output. Rejects if it fails. */
-  run(lines: string, input = ''): Promise<string> {
+  run(lines: string, input: string | Buffer = ''): Promise<string> {
     const namespaceFlags = [
       '--mount',
       '--pid',
@@ -71,7 +71,7 @@ export class BootedMachine {
 
   /** Copies a file to the machine. */
   async copy(from: string, to: string): Promise<void> {
-    await this.run(`base64 --decode > ${to}`, readFileSync(from).toString('base64'));
+    await this.run(`cat > ${to}`, readFileSync(from));
   }
 
   /** Copies parts of a directory to the machine, which has its own `/tmp` and cannot see ours. */
@@ -81,7 +81,7 @@ export class BootedMachine {
     const packed = execFileSync('tar', ['-c', ...excluded, '-C', from, ...parts], {
       maxBuffer: 2 ** 28,
     });
-    await this.run(`mkdir -p ${to}; base64 --decode | tar -x -C ${to}`, packed.toString('base64'));
+    await this.run(`mkdir -p ${to}; tar -x -C ${to}`, packed);
   }
 
   async end(): Promise<void> {

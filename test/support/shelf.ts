@@ -11,6 +11,9 @@ import { waitUntil } from './wait-until.ts';
 
 /** The objects of a backup store, by `<directory>/<file>`. */
 type Objects = ReadonlyMap<string, Buffer>;
+type KeyFilter = (key: string) => boolean;
+
+const anyKey: KeyFilter = () => true;
 
 /** Frequent snapshots, and no automatic restore tests, which other tests cover. */
 const frequentSnapshotFlags = ['--snapshot-interval', '1s', '--snapshot-verify-interval', 'off'];
@@ -23,12 +26,12 @@ export class BackupStoreView {
   readonly flags: readonly string[];
   /** The flags that point a command at this store. */
   readonly access: readonly string[];
-  readonly #read: () => Promise<Objects>;
+  readonly #read: (isWanted?: KeyFilter) => Promise<Objects>;
 
   constructor(
     { url, access = [] }: { readonly url: string; readonly access?: readonly string[] },
     flags: readonly string[],
-    read: () => Promise<Objects>,
+    read: (isWanted?: KeyFilter) => Promise<Objects>,
   ) {
     this.access = ['--snapshot-backup-url', url, ...access];
     this.flags = [...this.access, ...frequentSnapshotFlags, ...flags];
@@ -50,7 +53,8 @@ export class BackupStoreView {
   }
 
   async #snapshotsWith(file: string): Promise<SnapshotRecord[]> {
-    const objects = await this.#read();
+    // Tests poll this, so it must not read the snapshots' data or the change log.
+    const objects = await this.#read((key) => key.endsWith(file) || key.endsWith('e2d.json'));
     const matchingKeys = [...objects.keys()].filter((key) => key.endsWith(`/${file}`));
     return matchingKeys
       .map((key) => objects.get(key.replace(file, 'e2d.json')))
@@ -100,7 +104,7 @@ export function fileTestStore(flags: readonly string[] = []): FileTestStore {
   const directory = mkdtempSync(join(tmpdir(), 'e2d-shelf-'));
   return {
     directory,
-    shelf: new BackupStoreView({ url: `file://${directory}` }, flags, () => filesIn(directory)),
+    shelf: testStoreAt(directory, directory, flags),
     remove: () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }),
   };
 }
@@ -111,19 +115,22 @@ export function testStoreAt(
   path: string,
   flags: readonly string[],
 ): BackupStoreView {
-  return new BackupStoreView({ url: `file://${path}` }, flags, () => filesIn(directory));
+  return new BackupStoreView({ url: `file://${path}` }, flags, (isWanted) =>
+    filesIn(directory, isWanted),
+  );
 }
 
 /** Reads one directory at a time, because a running cluster may delete one meanwhile. */
-async function filesIn(directory: string): Promise<Objects> {
+async function filesIn(directory: string, isWanted = anyKey): Promise<Objects> {
   const filesBelow = async (path: string): Promise<(readonly [string, Buffer])[]> => {
     const entries = await nullIfMissing(readdir(path, { withFileTypes: true }));
     const read = (entries ?? []).map(async (entry) => {
       const entryPath = join(path, entry.name);
       if (entry.isDirectory()) return filesBelow(entryPath);
-      if (!entry.isFile() || entry.name.startsWith('.')) return [];
+      const key = entryPath.slice(directory.length + 1);
+      if (!entry.isFile() || entry.name.startsWith('.') || !isWanted(key)) return [];
       const bytes = await nullIfMissing(readFile(entryPath));
-      return bytes === null ? [] : [[entryPath.slice(directory.length + 1), bytes] as const];
+      return bytes === null ? [] : [[key, bytes] as const];
     });
     return (await Promise.all(read)).flat();
   };
@@ -156,11 +163,13 @@ export async function s3TestStore(flags: readonly string[] = []): Promise<S3Test
   const shelf = new BackupStoreView(
     { url: `s3://${bucket}/${prefix}`, access },
     flags,
-    async () => {
+    async (isWanted = anyKey) => {
       const keys = server.objects().map(({ key }) => key);
-      const read = keys.map(
-        async (key) => [key.slice(prefix.length + 1), await server.read(bucket, key)] as const,
-      );
+      const read = keys
+        .filter(isWanted)
+        .map(
+          async (key) => [key.slice(prefix.length + 1), await server.read(bucket, key)] as const,
+        );
       return new Map(await Promise.all(read));
     },
   );

@@ -27,7 +27,9 @@ function build(name: string): string {
   const target = join(builds, name);
   execFileSync(process.execPath, [join(project, 'build.js')]);
   const builder = [join(project, 'src/packaging/binary.ts'), target];
-  execFileSync(join(project, 'node_modules/.bin/tsx'), builder, { stdio: 'pipe' });
+  // gzip's default level would take most of the build's time.
+  const env = { ...process.env, GZIP: '-1' };
+  execFileSync(join(project, 'node_modules/.bin/tsx'), builder, { stdio: 'pipe', env });
   return target;
 }
 

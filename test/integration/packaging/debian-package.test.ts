@@ -20,7 +20,8 @@ describe.skipIf(blocker !== null)(`the package, below systemd (${blocker ?? 'rea
    * from a package.
    */
   const install = async (version: string) => {
-    execFileSync(tsx, [builder, directory, version], { stdio: 'pipe' });
+    const env = { ...process.env, DPKG_DEB_COMPRESSOR_LEVEL: '1' };
+    execFileSync(tsx, [builder, directory, version], { stdio: 'pipe', env });
     await machine.copy(join(directory, `e2d_${version}_all.deb`), '/opt/e2d.deb');
     return machine.run('dpkg --force-depends --install /opt/e2d.deb 2>&1');
   };

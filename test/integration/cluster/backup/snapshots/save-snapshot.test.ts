@@ -109,6 +109,11 @@ async function objectsOf(store: OpenStore) {
 
 describe('a snapshot of a real etcd', () => {
   const key = new SnapshotKey(randomBytes(32));
+  let etcdctlStatus: Awaited<ReturnType<typeof statusOf>>;
+
+  beforeAll(async () => {
+    etcdctlStatus = await statusOf(await savedByEtcdctl('stored.theirs'));
+  });
 
   test.each([
     ['as it is', { compression: 'none', key: null }],
@@ -123,7 +128,6 @@ describe('a snapshot of a real etcd', () => {
       { to, keys: form.key === null ? [] : [form.key], signal },
     );
     expect(unpacked.contentSha256).toBe(record.content.sha256);
-    const etcdctlStatus = await statusOf(await savedByEtcdctl(`${how}.theirs`));
     expect(await statusOf(to)).toEqual(etcdctlStatus);
     expect(record.revision).toBe(etcdctlStatus.revision);
     const { revision } = record;
