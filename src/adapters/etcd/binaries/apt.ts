@@ -193,8 +193,8 @@ function isFirstOccurrence(
 export interface PrivateApt {
   /** Fetches the package lists; throws when the mirror has no such suite or cannot be reached. */
   update(): Promise<void>;
-  /** Returns the available versions of a package, in the distribution's format. */
-  versionsOf(packageName: string): Promise<string[]>;
+  /** Returns the available versions of each package, in the distribution's format. */
+  versionsOf(packageNames: readonly string[]): Promise<string[][]>;
   /** Downloads `name=version` packages into a directory. */
   download(packages: readonly string[], dir: string): Promise<void>;
 }
@@ -219,12 +219,15 @@ export async function createPrivateApt(options: PrivateAptOptions): Promise<Priv
     runBinary(binary, { args: ['-c', config, ...args], env, signal, timeoutMs, cwd });
   return {
     async update() {
-      await run('apt-get', ['-q', 'update'], updateTimeoutMs);
+      // Indexing the lists takes seconds, and in a container apt does not keep the index.
+      await run('apt-get', ['-q', '-o', 'pkgCacheFile::Generate=false', 'update'], updateTimeoutMs);
     },
-    async versionsOf(packageName) {
-      const table = await run('apt-cache', ['madison', packageName], lookupTimeoutMs);
+    async versionsOf(packageNames) {
+      const table = await run('apt-cache', ['madison', ...packageNames], lookupTimeoutMs);
       const rows = table.split('\n').map((row) => row.split('|').map((cell) => cell.trim()));
-      return rows.filter(([name]) => name === packageName).map(([, version = '']) => version);
+      return packageNames.map((wanted) =>
+        rows.filter(([name]) => name === wanted).map(([, version = '']) => version),
+      );
     },
     async download(packages, into) {
       await run('apt-get', ['-q', 'download', ...packages], downloadTimeoutMs, into);

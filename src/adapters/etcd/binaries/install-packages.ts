@@ -164,12 +164,11 @@ async function chooseCandidate(
   apt: PrivateApt,
   accepts: (version: EtcdVersion) => boolean,
 ): Promise<Candidate> {
-  const servers = await apt.versionsOf('etcd-server');
-  const clients = new Set(await apt.versionsOf('etcd-client'));
+  const [servers = [], clients = []] = await apt.versionsOf(['etcd-server', 'etcd-client']);
   const candidates: Candidate[] = [];
   for (const packageVersion of servers) {
     const version = parseEtcdVersion(packageVersion);
-    if (version !== null && clients.has(packageVersion))
+    if (version !== null && clients.includes(packageVersion))
       candidates.push({ version, packageVersion });
   }
   if (candidates.length === 0)
