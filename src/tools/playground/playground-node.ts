@@ -46,6 +46,7 @@ export class PlaygroundNode {
   readonly #options: NodeOptions;
   #e2d: ChildProcess | null = null;
   #paused = false;
+  #seenEtcdPids: readonly number[] = [];
 
   constructor(options: NodeOptions) {
     this.#options = options;
@@ -61,7 +62,13 @@ export class PlaygroundNode {
   }
 
   processes(): Processes {
-    return { e2d: this.#e2dPid !== null, etcd: this.#etcdPids().length > 0, paused: this.#paused };
+    // This is polled, and a search reads the arguments of every process on the machine.
+    if (!this.#seenEtcdPids.some(isRunning)) this.#seenEtcdPids = this.#etcdPids();
+    return {
+      e2d: this.#e2dPid !== null,
+      etcd: this.#seenEtcdPids.length > 0,
+      paused: this.#paused,
+    };
   }
 
   /** Starts e2d unless it is already running. */
