@@ -72,6 +72,8 @@ function sourceConfig(given: string, values: OptionValues, cwd: string): Snapsho
   // The endpoint in a Spaces URL would otherwise lose to that of the cluster's own backup store.
   const isSpaces = location.kind === 's3' && location.isSpaces;
   let store = isSpaces ? withS3(config.store, { endpoint: null }) : config.store;
+  if (/^azblob:/i.test(values['snapshot-backup-url'] ?? ''))
+    store = { ...store, ownAzureAccount: store.azureAccount ?? null };
   for (const parameter of new URLSearchParams(query.join('?'))) {
     store = withParameter(store, parameter, location);
   }
@@ -101,10 +103,8 @@ function withParameter(
     return withS3(store, { endpoint: value === '' ? null : checked('s3-endpoint') });
   if (kind === 's3' && name === 'profile' && /^[\w.+@-]{1,128}$/.test(value))
     return withS3(store, { profile: value, accessKey: null, spacesKey: null });
-  if (kind === 'azblob' && name === 'account') {
-    const ownAzureAccount = store.azureAccount ?? null;
-    return { ownAzureAccount, ...store, azureAccount: checked('azure-account') };
-  }
+  if (kind === 'azblob' && name === 'account')
+    return { ...store, azureAccount: checked('azure-account') };
   throw new E2dError('Its URL has an unknown or invalid parameter.', {
     code: 'E2D_BAD_CONFIG',
     remedy:

@@ -34,6 +34,6 @@ export interface StoreSettings {
   readonly s3: S3Settings;
   /** The storage account for an `azblob://` URL. If absent, Azure's environment variables apply. */
   readonly azureAccount?: string;
-  /** Present if a source's URL names the account: the node's own `--azure-account`, or null. */
+  /** Only for a source, if the node itself backs up to Azure: its `--azure-account`, or null. */
   readonly ownAzureAccount?: string | null;
 }
