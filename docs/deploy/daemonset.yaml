@@ -144,7 +144,7 @@ spec:
           # A serving member is ready even if e2d or another member has failed, because an update
           # replaces all unready pods at once. A spare is ready too, so that an update gets past it.
           readinessProbe:
-            exec: { command: [e2d-ready, --or-spare] }
+            exec: { command: [e2d-ready, --or-spare, --strict] }
             periodSeconds: 4
             timeoutSeconds: 8
           resources:

@@ -255,7 +255,7 @@ describe.each(manifests)('%s', (name) => {
     expect(pod.volumes[0]?.hostPath?.path).toMatch(/^\/var\/lib\/(e2d|etcd)$/);
     expect(pod.containers[0].readinessProbe).toMatchObject(
       name === 'daemonset.yaml'
-        ? { exec: { command: ['e2d-ready', '--or-spare'] } }
+        ? { exec: { command: ['e2d-ready', '--or-spare', '--strict'] } }
         : { httpGet: { path: '/member' } },
     );
   });

@@ -109,8 +109,13 @@ test.each<[Etcd[], RegExp]>([
 test('S16: a member that ready pods reject is unready, so a rollout stops there', async () => {
   const cutOff: Etcd[] = ['leaderless', 'rejected', 'rejected'];
   expect(await probe(cutOff)).toContain('cannot ask 2 other voters');
-  expect(await probe(cutOff, {}, '--or-spare')).toContain('cannot ask 2 other voters');
   expect(await probe(cutOff, { worked: 'r1' })).toContain('cannot ask 2 other voters');
+});
+
+test('without POD_READY_HOST, a refusal counts as down unless the probe is strict', async () => {
+  expect(await probe(['leaderless', 'down', 'down'], {}, '--or-spare')).toBe('ready');
+  const cutOff: Etcd[] = ['leaderless', 'rejected', 'rejected'];
+  expect(await probe(cutOff, {}, '--or-spare', '--strict')).toContain('cannot ask 2 other voters');
 });
 
 test('a new pod template is ready without e2d only while there is no quorum', async () => {
