@@ -1,5 +1,6 @@
 import type { NodeEffects } from '../../../machines/effects.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
+import { retryTimeouts } from '../../adapters/etcd/client/retry-timeouts.ts';
 import {
   checkRestoreRequest,
   writeRestoreRequest,
@@ -65,5 +66,8 @@ export function confirmRestoreRequest(
   localEtcd: EtcdEndpoint,
   signal: AbortSignal,
 ): Promise<void> {
-  return (isOwn ? writeRestoreRequest : checkRestoreRequest)(localEtcd, plan, { signal });
+  // The chart repeats a failed check, but a failed write cancels the rollback.
+  return isOwn
+    ? retryTimeouts(() => writeRestoreRequest(localEtcd, plan, { signal }), signal)
+    : checkRestoreRequest(localEtcd, plan, { signal });
 }

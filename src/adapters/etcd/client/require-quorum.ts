@@ -31,14 +31,15 @@ export async function firstWithQuorum(
   endpoints: readonly EtcdEndpoint[],
   callOptions: CallOptions,
 ): Promise<EtcdEndpoint> {
-  let reason = 'no endpoint is known';
+  let cause: unknown;
   for (const endpoint of endpoints) {
     try {
       await requireQuorumOf(clusterId, endpoint, callOptions);
       return endpoint;
     } catch (error) {
-      reason = plainErrorOf(error).message;
+      cause = error;
     }
   }
-  throw new EtcdError('unavailable', `No member with quorum is reachable: ${reason}`);
+  const reason = cause === undefined ? 'no endpoint is known' : plainErrorOf(cause).message;
+  throw new EtcdError('unavailable', `No member with quorum is reachable: ${reason}`, cause);
 }

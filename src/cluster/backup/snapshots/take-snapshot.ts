@@ -1,6 +1,7 @@
 import type { TakenSnapshot } from '../../../../machines/backup/snapshot-facts.ts';
 import type { NodeEffects } from '../../../../machines/effects.ts';
 import { firstWithQuorum } from '../../../adapters/etcd/client/require-quorum.ts';
+import { retryTimeouts } from '../../../adapters/etcd/client/retry-timeouts.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import type { NodeResources } from '../../shared/resources.ts';
 import type { SnapshotHost } from '../host.ts';
@@ -17,11 +18,13 @@ export async function takeSnapshot(
 ): Promise<TakenSnapshot> {
   const manager = requireBackupStore(host);
   const candidates = urls.map((url) => endpoints.at(url));
-  const endpoint = await firstWithQuorum(clusterId, candidates, { signal, timeoutMs: 1_000 });
-  const taken = await manager.take(
-    { ...request, endpoint, gossipLabel: config.gossipLabel },
-    signal,
-  );
+  const take = async () => {
+    const endpoint = await firstWithQuorum(clusterId, candidates, { signal, timeoutMs: 1_000 });
+    return manager.take({ ...request, endpoint, gossipLabel: config.gossipLabel }, signal);
+  };
+  // A rollback has no other member to ask, and a failed snapshot cancels it.
+  const isOnlyChance = request.trigger === 'before-change' && urls.length === 1;
+  const taken = await (isOnlyChance ? retryTimeouts(take, signal) : take());
   if (endsAt !== undefined && taken.revision > endsAt) throw writesAfterCopyError(endsAt);
   return taken;
 }
