@@ -20,6 +20,8 @@ export interface DefaultFlag {
   readonly why: string;
   /** Omitted on the first start after a restore. */
   readonly notOfRestored?: true;
+  /** Omitted if etcd compares its members after each compaction. */
+  readonly notWithCompactionCheck?: true;
   /** The flag is passed only if etcd requires client certificates. */
   readonly withClientCertificates?: true;
 }
@@ -83,7 +85,8 @@ export const defaultFlags: readonly DefaultFlag[] = [
     ],
     why:
       'The leader compares all members and raises the CORRUPT alarm on a mismatch. The check ' +
-      'reads the whole database, so it runs only twice a day.',
+      'pauses writes while it reads the whole database, so it runs only twice a day.',
+    notWithCompactionCheck: true,
   },
   {
     value: 'true',

@@ -9,6 +9,7 @@ import {
 } from '../../../base/config/extra-arguments.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import { compareVersions, type EtcdVersion } from '../binaries/etcd-version.ts';
+import { runsCompactionCheck } from './compaction-check.ts';
 import { type DefaultFlag, defaultFlags, type FlagSpelling } from './default-flags.ts';
 
 /** Paths only, because secrets must never appear in process arguments. */
@@ -56,8 +57,15 @@ export function etcdArguments(input: EtcdArgumentsInput): readonly string[] {
       remedy: words`Correct ${option('etcd-extra-args')}.`,
     });
   }
-  const flags: Flags = new Map(nodeFlags(input));
   const rows = defaultFlags.filter((row) => appliesTo(row, input));
+  const isChecked = runsCompactionCheck(flagsWith(rows, input), input.etcdVersion);
+  const needed = rows.filter((row) => !(isChecked && row.notWithCompactionCheck));
+  const flags = flagsWith(needed, input);
+  return [...flags].map(([flag, value]) => (value === null ? `--${flag}` : `--${flag}=${value}`));
+}
+
+function flagsWith(rows: readonly DefaultFlag[], input: EtcdArgumentsInput): Flags {
+  const flags: Flags = new Map(nodeFlags(input));
   const gates = addDefaults(flags, input.etcdVersion, rows);
   if (input.grpcGateway !== undefined) flags.set('enable-grpc-gateway', String(input.grpcGateway));
   for (const flag of flagsOfEnvironment(input.passEnv ?? [])) flags.delete(flag);
@@ -65,7 +73,7 @@ export function etcdArguments(input: EtcdArgumentsInput): readonly string[] {
   if (gates.size > 0 && !(input.passEnv ?? []).includes('ETCD_FEATURE_GATES')) {
     flags.set('feature-gates', [...gates].map(([gate, value]) => `${gate}=${value}`).join(','));
   }
-  return [...flags].map(([flag, value]) => (value === null ? `--${flag}` : `--${flag}=${value}`));
+  return flags;
 }
 
 function appliesTo(row: DefaultFlag, input: EtcdArgumentsInput): boolean {

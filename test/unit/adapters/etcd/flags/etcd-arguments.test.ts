@@ -60,8 +60,7 @@ test('paths are absolute, so that adoption recognises them', () => {
 describe('flags whose names differ between versions', () => {
   test.each<[EtcdVersion, string]>([
     ['3.4.23', 'experimental-corrupt-check-time'],
-    ['3.5.30', 'experimental-corrupt-check-time'],
-    ['3.6.14', 'corrupt-check-time'],
+    ['3.5.4', 'experimental-corrupt-check-time'],
     ['3.5.30', 'experimental-compact-hash-check-enabled'],
     ['3.4.23', 'experimental-initial-corrupt-check'],
   ])('%s takes --%s', (etcdVersion, flag) => {
@@ -72,6 +71,8 @@ describe('flags whose names differ between versions', () => {
     ['3.4.10', 'experimental-watch-progress-notify-interval'],
     ['3.5.4', 'experimental-compact-hash-check-enabled'],
     ['3.5.30', 'feature-gates'],
+    ['3.5.30', 'experimental-corrupt-check-time'],
+    ['3.6.14', 'corrupt-check-time'],
     ['3.6.0', 'experimental-initial-corrupt-check'],
   ])('%s does not get --%s', (etcdVersion, flag) => {
     expect(flagsOf({ etcdVersion }).has(flag)).toBe(false);
@@ -89,6 +90,19 @@ describe('flags whose names differ between versions', () => {
       expect(spellings.length).toBeGreaterThan(0);
     }
   });
+});
+
+test.each<Partial<EtcdArgumentsInput>>([
+  { extraArgs: ['--feature-gates=CompactHashCheck=false'] },
+  { extraArgs: ['--experimental-compact-hash-check-enabled=false'], etcdVersion: '3.5.30' },
+  { extraArgs: ['--auto-compaction-retention=0'] },
+  { extraArgs: ['--auto-compaction-retention=72'] },
+  { extraArgs: ['--auto-compaction-mode=revision', '--auto-compaction-retention=10'] },
+  { passEnv: ['ETCD_FEATURE_GATES'] },
+  { passEnv: ['ETCD_AUTO_COMPACTION_RETENTION'] },
+])('keeps the full corruption check if the compaction check may not run: %j', (input) => {
+  const flag = `${input.etcdVersion ? 'experimental-' : ''}corrupt-check-time`;
+  expect(flagsOf(input).get(flag)).toBe('12h');
 });
 
 describe('extra arguments', () => {
