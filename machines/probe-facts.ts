@@ -33,6 +33,10 @@ export interface OwnProbe {
   readonly dataVerdict?: DataVerdict;
   /** The free space on the disk of the data directory, rounded down. Absent if unknown. */
   readonly diskFreeBytes?: number;
+  /** The rounded size of the database, known even while etcd is silent. Absent if it is small. */
+  readonly databaseBytes?: number;
+  /** The members' large databases are being hashed, which delays their answers (S36). */
+  readonly isComparing?: true;
   /** This node's cloud location, if the cloud reported it only after e2d started. */
   readonly place?: MachinePlacement;
 }

@@ -15,6 +15,8 @@ interface Private {
   readonly failedChanges: number;
   /** The number of consecutive failures to record this node's identity. */
   readonly failedSettles: number;
+  /** From the latest probe, and kept while etcd restarts. */
+  readonly databaseBytes: number | undefined;
 }
 
 const privateFields: Private = {
@@ -24,6 +26,7 @@ const privateFields: Private = {
   wasRoused: false,
   failedChanges: 0,
   failedSettles: 0,
+  databaseBytes: undefined,
 };
 
 export const memberContext = defineContext({

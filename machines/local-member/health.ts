@@ -1,3 +1,4 @@
+import { loadingMs } from '../database-time.ts';
 import { otherEndpoints } from '../membership/change-inputs.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { MemberContext, MemberUpdate } from './context.ts';
@@ -29,9 +30,6 @@ export function ownDataDiffers({ probe, identity }: MemberContext): boolean {
   return isListed && dataVerdict.copies === undefined && !alarms.includes('corrupt');
 }
 
-/** etcd receives its log well before it has applied it. This is the delay per megabyte of data. */
-const applyingMsPerMegabyte = 30;
-
 /**
  * The learner's log caught up long ago, but etcd has not opened its client port. A new member
  * announces itself before it serves. If a snapshot arrives at that moment, the announcement is lost
@@ -43,7 +41,8 @@ export function learnerIsStuck(
 ): boolean {
   if (wasRoused || muteSinceMs === null) return false;
   const sizes = Object.values(observation?.statuses ?? {}).map(({ dbSizeBytes }) => dbSizeBytes);
-  const applyingMs = Math.floor(Math.max(0, ...sizes) / 1_000_000) * applyingMsPerMegabyte;
+  // etcd receives its log well before it has applied it.
+  const applyingMs = loadingMs(Math.max(0, ...sizes));
   return atMs - muteSinceMs >= settings.muteGraceMs + applyingMs;
 }
 

@@ -66,7 +66,7 @@ export function recordProbe(context: MemberContext, rawProbe: OwnProbe): MemberU
   const serves = probe.linearizable === 'ok';
   const failedStarts = serves ? 0 : context.failedStarts;
   const probedVersion = ownStatus({ probe })?.version ?? context.probedVersion;
-  return { probe, failedStarts, probedVersion };
+  return { probe, failedStarts, probedVersion, databaseBytes: probe.databaseBytes };
 }
 
 /**
@@ -122,6 +122,7 @@ export function recordObservation(
           peers: [...context.peers, ...(splitOf(context)?.otherNodes ?? [])],
           raft: first && second && { first, second },
           maxGapMs: context.settings.observationGapMs,
+          databaseBytes: context.databaseBytes,
         }),
     ...checkCoordinator(context, atMs),
   };

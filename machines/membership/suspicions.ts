@@ -1,3 +1,4 @@
+import { receivingMs } from '../database-time.ts';
 import type { Member, MemberId, MemberStatus, Peer } from '../facts.ts';
 import { learnersOf } from '../quorum.ts';
 import type { Refusal } from '../rules.ts';
@@ -14,6 +15,8 @@ export interface Suspicion {
   readonly ground: 'gone' | 'staleLearner';
   readonly sinceMs: number;
   readonly lastMs: number;
+  /** Added to a learner's timeout, because its successor would start the transfer again. */
+  readonly extraMs?: number;
 }
 
 export interface SuspicionFacts {
@@ -26,6 +29,7 @@ export interface SuspicionFacts {
   readonly raft: RaftProgressPair | null;
   /** The longest gap between two observations that does not interrupt the evidence. */
   readonly maxGapMs: number;
+  readonly databaseBytes?: number | undefined;
 }
 
 /** Updates the suspicions from a new observation. Each is kept only while its evidence holds. */
@@ -41,7 +45,9 @@ export function updateSuspicions(
     );
     const isContinuous = before !== undefined && facts.atMs - before.lastMs <= facts.maxGapMs;
     const sinceMs = isContinuous ? before.sinceMs : facts.atMs;
-    return [{ memberId: member.id, ground: removalReason, sinceMs, lastMs: facts.atMs }];
+    const extraMs = member.learner ? receivingMs(facts.databaseBytes) : 0;
+    const times = { sinceMs, lastMs: facts.atMs, ...(extraMs > 0 && { extraMs }) };
+    return [{ memberId: member.id, ground: removalReason, ...times }];
   });
 }
 
@@ -103,9 +109,9 @@ export function keptMember(
 }
 
 function hasSuspicionExpired(
-  { ground, sinceMs, lastMs }: Suspicion,
+  { ground, sinceMs, lastMs, extraMs = 0 }: Suspicion,
   policy: MembershipPolicy,
 ): boolean {
   const timeoutMs = ground === 'gone' ? policy.healthCheckTimeoutMs : policy.learnerTimeoutMs;
-  return lastMs - sinceMs >= timeoutMs;
+  return lastMs - sinceMs >= timeoutMs + extraMs;
 }

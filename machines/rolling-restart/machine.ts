@@ -1,4 +1,5 @@
 import { snapshotBeforeChange } from '../backup/snapshot-inputs.ts';
+import { loadingMs } from '../database-time.ts';
 import { type Chart, chartSetup, supervised } from '../runtime/chart-setup.ts';
 import { withData, withError, withOutput } from '../runtime/params.ts';
 import { restartContext } from './context.ts';
@@ -84,7 +85,7 @@ const chart = chartSetup({
     certificateRetry: restartRetryMs,
     cutOffPause: 10_000,
     /** How long this node waits for etcd to restart and serve again. */
-    turnDeadline: 60_000,
+    turnDeadline: ({ probe }) => 60_000 + loadingMs(probe?.databaseBytes),
     trial: versionTrialMs,
   },
 });

@@ -27,6 +27,32 @@ export const hashingGuards: readonly Guard[] = [
     caughtBy: inComparison('hashes one member at a time'),
   },
   {
+    id: 'S2-shared-comparison-agrees',
+    rule: 'S2',
+    guard: 'a node confirms the data of others only if all members have the same',
+    prevents: 'A member with different data keeps serving.',
+    file: 'src/cluster/local-member/comparison-queue.ts',
+    find: 'if (areSame) await',
+    without: 'await',
+    caughtBy: {
+      file: 'test/unit/cluster/local-member/comparison-queue.test.ts',
+      test: 'every node compares for itself',
+    },
+  },
+  {
+    id: 'S2-shared-comparison-is-fresh',
+    rule: 'S2',
+    guard: 'a comparison confirms only the requests that were made before it',
+    prevents: 'A member that was damaged in a restart is never compared.',
+    file: 'src/cluster/local-member/comparison-queue.ts',
+    find: 'conditions: [{ key, leaseId }]',
+    without: 'conditions: []',
+    caughtBy: {
+      file: 'test/unit/cluster/local-member/comparison-queue.test.ts',
+      test: 'a request made during a comparison',
+    },
+  },
+  {
     id: 'S36-read-only-endpoint',
     rule: 'S36',
     guard: 'a read-only endpoint refuses to hash',

@@ -166,7 +166,7 @@ export const options = {
   }),
   'learner-timeout': option(kinds.duration(1000), {
     group: 'Cluster',
-    help: 'time allowed for a new member to catch up',
+    help: 'time allowed for a new member to catch up, plus 2m for each GB of data',
     default: '10m',
     field: 'node.learnerTimeoutMs',
     charts: 'policy',

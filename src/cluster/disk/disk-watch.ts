@@ -22,6 +22,7 @@ export class DiskWatch {
   readonly #dataDir: string;
   readonly #hiddenData: HiddenDataWatch;
   #freeBytes: number | null = null;
+  #databaseBytes = 0;
   #walWarning: string | null = null;
   #syncDatabase: (() => Promise<void>) | null = null;
 
@@ -33,6 +34,11 @@ export class DiskWatch {
   /** Null before the first check, and while the disk cannot be measured. */
   freeBytes(): number | null {
     return this.#freeBytes;
+  }
+
+  /** 0 without a database, and while it cannot be measured. */
+  databaseBytes(): number {
+    return this.#databaseBytes;
   }
 
   /** Warnings for `e2d status`. */
@@ -68,6 +74,8 @@ export class DiskWatch {
         warnOnce(`Cannot remove the files of a failed defragmentation: ${textOf(error)}.`);
       }
       this.#freeBytes = await this.#measure();
+      const database = await stat(join(this.#dataDir, 'member', 'snap', 'db')).catch(() => null);
+      this.#databaseBytes = database?.size ?? 0;
       if (checks++ % checksPerWalCheck === 0) {
         this.#walWarning = await this.#checkWalDisk().catch(() => null);
       }

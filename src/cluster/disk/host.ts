@@ -32,6 +32,8 @@ export interface DiskHost {
   readonly disk?: {
     /** The latest free space on the data disk, or null if unknown. */
     freeBytes(): number | null;
+    /** The latest size of the database file. Absent on a simulated disk, which reads instantly. */
+    databaseBytes?(): number;
     /** Makes a defragmentation durable, if there was one. Absent on a simulated disk. */
     syncDatabase?(): void;
   };

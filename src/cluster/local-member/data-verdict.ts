@@ -1,3 +1,4 @@
+import { loadingMs } from '../../../machines/database-time.ts';
 import {
   compareDataHashes,
   type DataVerdict,
@@ -6,8 +7,9 @@ import {
 } from '../../../machines/membership/compare-data-hashes.ts';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
 import type { DiskHost } from '../disk/host.ts';
-import { compareData } from '../membership/compare-data.ts';
+import { compareData, type DataComparison } from '../membership/compare-data.ts';
 import type { NodeResources } from '../shared/resources.ts';
+import { compareInTurn } from './comparison-queue.ts';
 
 /** Comparing reads all keys of all members. */
 const recompareAfterMs = 60_000;
@@ -32,8 +34,9 @@ type ComparisonResources = Pick<
  */
 export function dataVerdicts(
   resources: ComparisonResources,
-): (probe: OwnProbe) => Pick<OwnProbe, 'dataVerdict'> {
-  const { own: localEtcd, endpoints, clock, host, onHashing = () => undefined } = resources;
+  signal: AbortSignal,
+): (probe: OwnProbe) => Pick<OwnProbe, 'dataVerdict' | 'isComparing'> {
+  const { own: localEtcd, clock, host } = resources;
   let verdict: DataVerdict | null = null;
   let dueMs: number | null = null;
   let deferredChecks = 0;
@@ -44,11 +47,15 @@ export function dataVerdicts(
    * copy.
    */
   const possibleCopies = new Set<string>();
-  const compare = async () => {
+  const compare = async (probe: OwnProbe) => {
     isComparing = true;
     // If no member responds now, the next comparison may succeed.
-    const compared = await compareData(localEtcd.url, { endpoints, onHashing }).catch(() => null);
+    const compared = await runComparison(resources, probe, signal).catch(() => null);
     isComparing = false;
+    if (compared === 'confirmed') {
+      [verdict, dueMs] = [null, null];
+      return recordCompared(resources, signal);
+    }
     for (const name of (await host.dispute?.read()) ?? []) possibleCopies.add(name);
     // The alarm may have been cleared in the meantime.
     if (dueMs === null) return;
@@ -65,26 +72,47 @@ export function dataVerdicts(
     // If this write fails, the dispute is remembered only until e2d exits.
     if (isDisputed || matchesMajority)
       await host.dispute?.write(isDisputed ? [...possibleCopies] : null).catch(() => null);
-    if (resources.hasYetToCompare && matchesMajority) {
-      resources.hasYetToCompare = false;
-      // If this write fails, the next e2d process compares again.
-      await resources.etcd?.recordCompared?.().catch(() => null);
-    }
+    if (resources.hasYetToCompare && matchesMajority) await recordCompared(resources, signal);
     verdict = compared && newVerdict;
     const capMs = isDisputed ? recompareAfterMs : maxDelayMs;
     const deferredDelayMs = Math.min(deferredCheckAfterMs * 2 ** deferredChecks, capMs);
     dueMs = clock.nowMs() + (resources.hasYetToCompare ? deferredDelayMs : recompareAfterMs);
     deferredChecks += 1;
   };
-  return ({ alarms, linearizable }) => {
+  return (probe) => {
+    const { alarms, linearizable, databaseBytes } = probe;
+    const busy = isComparing && databaseBytes !== undefined ? { isComparing } : {};
     const isDeferred = resources.hasYetToCompare === true && linearizable === 'ok';
     if (!alarms.includes('corrupt') && !isDeferred) {
+      // The hashing itself fails probes. Discarding its result for that would repeat it forever.
+      if (busy.isComparing && linearizable !== 'ok') return busy;
       [verdict, dueMs, deferredChecks] = [null, null, 0];
     } else if (dueMs === null || clock.nowMs() >= dueMs) {
       dueMs = Number.POSITIVE_INFINITY;
-      if (!isComparing) void compare();
+      if (!isComparing) void compare(probe);
     }
     const differs = verdict?.kind === 'differing' || verdict?.kind === 'disputed';
-    return verdict !== null && (differs || !isDeferred) ? { dataVerdict: verdict } : {};
+    return verdict !== null && (differs || !isDeferred) ? { ...busy, dataVerdict: verdict } : busy;
   };
+}
+
+/** Only a routine check of a large database is worth the writes and the delay of sharing it. */
+async function runComparison(
+  { own, endpoints, clock, host, onHashing = () => undefined }: ComparisonResources,
+  { databaseBytes, status, alarms }: OwnProbe,
+  signal: AbortSignal,
+): Promise<DataComparison | 'confirmed'> {
+  const compare = () => compareData(own.url, { endpoints, onHashing });
+  if (databaseBytes === undefined || alarms.length > 0 || !('memberId' in status)) return compare();
+  if (await host.dispute?.read()) return compare();
+  const limitMs = 15_000 + 3 * loadingMs(databaseBytes);
+  return compareInTurn({ own, memberId: status.memberId, clock, limitMs, signal }, compare);
+}
+
+async function recordCompared(resources: ComparisonResources, signal: AbortSignal): Promise<void> {
+  // The comparison says nothing about an etcd that was started since.
+  if (signal.aborted) return;
+  resources.hasYetToCompare = false;
+  // If this write fails, the next e2d process compares again.
+  await resources.etcd?.recordCompared?.().catch(() => null);
 }

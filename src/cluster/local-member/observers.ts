@@ -1,6 +1,7 @@
 import {
   distinctUntilChanged,
   filter,
+  finalize,
   from,
   ignoreElements,
   map,
@@ -12,6 +13,7 @@ import {
   tap,
   throwError,
 } from 'rxjs';
+import { roundDatabaseBytes } from '../../../machines/database-time.ts';
 import { roundFreeBytes } from '../../../machines/defrag/disk-space.ts';
 import type { NodeEvent } from '../../../machines/node/events.ts';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
@@ -34,7 +36,8 @@ export function memberObservers(resources: NodeResources<ReadOnlyDiskHost & Read
 function observeEtcd(
   resources: NodeResources<ReadOnlyDiskHost & ReadOnlySnapshotHost>,
 ): Observable<NodeEvent> {
-  const dataVerdictFor = dataVerdicts(resources);
+  const stopped = new AbortController();
+  const dataVerdictFor = dataVerdicts(resources, stopped.signal);
   const { own: localEtcd, config, scheduler, probeNow$: now$ } = resources;
   const probes$ = resources.ownEveryMs$.pipe(
     distinctUntilChanged(),
@@ -54,12 +57,22 @@ function observeEtcd(
   return merge(probes$, watching$).pipe(
     // Any node may defragment this member, and the write that records it causes a probe here.
     tap(() => resources.host.disk?.syncDatabase?.()),
+    map(({ atMs, probe }) => ({ atMs, probe: withDatabaseSize(probe, resources.host) })),
+    finalize(() => stopped.abort()),
     map(({ atMs, probe }) => ({
       type: 'etcd.probed',
       atMs,
       probe: { ...probe, ...dataVerdictFor(probe), ...hostFacts(resources) },
     })),
   );
+}
+
+function withDatabaseSize(probe: OwnProbe, { disk }: ReadOnlyDiskHost): OwnProbe {
+  if (disk?.databaseBytes === undefined) return probe;
+  const { status } = probe;
+  const bytes = 'dbSizeBytes' in status ? status.dbSizeBytes : disk.databaseBytes();
+  const databaseBytes = roundDatabaseBytes(bytes);
+  return databaseBytes === 0 ? probe : { ...probe, databaseBytes };
 }
 
 /** The fields of a probe that come from the host and not from etcd. */

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { channel } from 'node:diagnostics_channel';
 import { rm } from 'node:fs/promises';
 import type {
   StoredRevision,
@@ -36,6 +37,7 @@ export interface FetchPlanRequest extends FetchRequest {
   readonly workDir: string;
   /** The first call follows the download, and has `done: 0`. Not called without changes. */
   readonly onReplay?: (progress: ReplayProgress) => void;
+  readonly onVerify?: () => void;
   /** Called while the file holds only the snapshot. */
   readonly onSnapshot?: () => Promise<void>;
   /** Only for a database that is merely analyzed, or on an operator's explicit request. */
@@ -44,7 +46,8 @@ export interface FetchPlanRequest extends FetchRequest {
   readonly reserveBytes?: number;
 }
 
-export type RestoreProgressCallbacks = Required<Pick<FetchPlanRequest, 'onProgress' | 'onReplay'>>;
+export type RestoreProgressCallbacks = Required<Pick<FetchPlanRequest, 'onProgress' | 'onReplay'>> &
+  Pick<FetchPlanRequest, 'onVerify'>;
 
 export interface FetchedPlan {
   /** When the last replayed change was written; null if none was replayed. */
@@ -87,8 +90,11 @@ export async function fetchPlan(
     throw new SnapshotTooNewError(fileRevision);
   const check = request.skipsVerification ? null : await checkFor(plan, request, fileRevision);
   const verifiedRevision = check?.revision ?? null;
-  const scan = (from: number) =>
-    steps.digestsOfFile(request.to, { from, signal: request.signal }).catch(throwAsDamage);
+  const scan = (from: number) => {
+    request.onVerify?.();
+    const scanning = steps.digestsOfFile(request.to, { from, signal: request.signal });
+    return traced('verification', scanning).catch(throwAsDamage);
+  };
   const afterReplay = verifiedRevision === fileRevision ? null : check;
   if (afterReplay === null) await check?.compare(scan);
   if (binaries === null || revision === null || fileRevision >= revision)
@@ -98,12 +104,19 @@ export async function fetchPlan(
   onRevision(fileRevision);
   const keepFrom = afterReplay?.revision ?? Infinity;
   const replayRequest = { ...request, hasTrailer, onRevision, keepFrom };
-  const { digest, ...replayed } = await replay(ranges, replayRequest, binaries, steps);
+  const replaying = replay(ranges, replayRequest, binaries, steps);
+  const { digest, ...replayed } = await traced('replay', replaying);
   await afterReplay?.compare(scan);
   const sha256 = createHash('sha256')
     .update(`${contentSha256} ${revision} ${digest}`)
     .digest('hex');
   return { ...replayed, sha256, hasTrailer: false, verifiedRevision };
+}
+
+/** Lets a profiler or a benchmark time a step, in a node and in a command alike. */
+function traced<T>(step: 'replay' | 'verification', work: Promise<T>): Promise<T> {
+  channel('e2d.restore').publish({ step, work });
+  return work;
 }
 
 /** A record that names another key, or none, could hold digests that anyone has written. */

@@ -11,7 +11,8 @@ export function reportFetchProgress(
   report: (message: string) => void,
 ): RestoreProgressCallbacks {
   const timeLeft = new TimeLeft(() => clock.nowMs());
-  let reportedAtMs = clock.nowMs();
+  const startedAtMs = clock.nowMs();
+  let reportedAtMs = startedAtMs;
   const note = (task: string, done: number, total: number) => {
     const suffix = timeLeft.suffixFor(task, done, total);
     if (suffix === '' || clock.nowMs() - reportedAtMs < intervalMs) return;
@@ -21,5 +22,8 @@ export function reportFetchProgress(
   return {
     onProgress: (doneBytes) => note('Downloading the snapshot', doneBytes, snapshotBytes),
     onReplay: ({ done, total }) => note('Replaying the change log', done, total),
+    onVerify: () => {
+      if (clock.nowMs() - startedAtMs >= intervalMs) report('Verifying the restored keys.');
+    },
   };
 }

@@ -2,6 +2,7 @@ import type { NodeEffects } from '../../../machines/effects.ts';
 import type { RestartLockOutcome } from '../../../machines/rolling-restart/effects.ts';
 import { cancelDowngrade, lowerStorage } from '../../adapters/etcd/client/downgrade.ts';
 import type { CertificateHost, CertificateManager } from '../certificates/host.ts';
+import type { DiskHost } from '../disk/host.ts';
 import type { EtcdHost } from '../local-member/host.ts';
 import { snapshotPastV2Entries } from '../local-member/raft-snapshot.ts';
 import { concludeSettings } from '../membership/complete-requests.ts';
@@ -14,7 +15,7 @@ import { checkFetched, restartGate } from './preflight/before-restart.ts';
 import { acquireRestartLock, releaseRestartLock } from './restart-lock.ts';
 
 export function rollingRestartEffects(
-  resources: NodeResources<EtcdHost & LockHost & CertificateHost>,
+  resources: NodeResources<EtcdHost & LockHost & CertificateHost & Pick<DiskHost, 'disk'>>,
 ) {
   const { host, own, clock } = resources;
   const blockerOf = restartGate(resources);
@@ -54,13 +55,13 @@ export function rollingRestartEffects(
 
 /** Uses only the local etcd, so a node that cannot reach it does not get the lock. */
 async function takeRestartLock(
-  resources: NodeResources<EtcdHost & LockHost & CertificateHost>,
+  resources: NodeResources<EtcdHost & LockHost & CertificateHost & Pick<DiskHost, 'disk'>>,
   request: NodeEffects['takeTurn']['input'],
   signal: AbortSignal,
 ): Promise<RestartLockOutcome> {
-  const { certificates } = resources.host;
+  const { certificates, disk } = resources.host;
   const deps = lockDeps(resources, request, { endpoint: resources.own, signal });
   const examineTrust: CertificateManager['examineTrust'] = async (members, probeSignal) =>
     certificates?.examineTrust(members, probeSignal) ?? { refusal: null, newlyTrusted: [] };
-  return acquireRestartLock({ ...deps, examineTrust });
+  return acquireRestartLock({ ...deps, examineTrust, databaseBytes: disk?.databaseBytes?.() });
 }

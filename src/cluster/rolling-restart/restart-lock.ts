@@ -1,3 +1,4 @@
+import { loadingMs } from '../../../machines/database-time.ts';
 import type { Member } from '../../../machines/facts.ts';
 import { refuseRestart, type TrustReport } from '../../../machines/membership/refuse-restart.ts';
 import type { RestartLockOutcome } from '../../../machines/rolling-restart/effects.ts';
@@ -31,6 +32,8 @@ export const restartLockUnavailable: Refusal = {
 export interface RestartLockDeps extends MembershipDeps {
   /** Checks with the members whether this node could talk to them after its restart. */
   readonly examineTrust: (members: readonly Member[], signal: AbortSignal) => Promise<TrustReport>;
+  /** S23: the lock must outlast the loading of the database, or a new version is not watched. */
+  readonly databaseBytes?: number | undefined;
 }
 
 /**
@@ -42,7 +45,8 @@ export async function acquireRestartLock(deps: RestartLockDeps): Promise<Restart
   const untilMs = deps.clock.nowMs() + beginWithinMs;
   const bounds = stepOptionsOf(deps);
   try {
-    const lockOptions = { ...bounds, ttlSeconds: restartLockTtlSeconds };
+    const ttlSeconds = restartLockTtlSeconds + Math.floor(loadingMs(deps.databaseBytes) / 1_000);
+    const lockOptions = { ...bounds, ttlSeconds };
     const attempt = await attemptRecoverableLock('restart', deps, lockOptions);
     if (attempt.kind === 'busy') return { kind: 'busy', holder: attempt.holder.node };
     const { leaseId } = attempt.lock;

@@ -5,6 +5,7 @@ import { say } from '../../base/errors/say.ts';
 /** The meaning of each value that `news` has in the log, for programs that watch it. */
 export const logEventMeanings = {
   'etcd.serves': "This node's etcd has started and is serving clients.",
+  'etcd.busy': "This node's etcd does not answer while it loads or hashes a large database.",
   'leader.changed': 'The cluster has a new leader.',
   'leader.unstable': 'The leader has changed unusually often in the last 10 minutes.',
   'disk.slow': "This node's disk is too slow for etcd, according to etcd's sync times.",

@@ -46,6 +46,7 @@ import type { DriverEntry } from '../../cluster/shared/effects.ts';
 import type { LogEvent } from '../../cluster/shared/log-events.ts';
 import { shutdownLogEvents } from '../../cluster/shutdown/shutdown-log-events.ts';
 import { tlsMigrationBlocker, tlsProgress } from '../../cluster/tls-migration/report.ts';
+import { busyEvents } from './busy-etcd.ts';
 import { describeOtherNodes } from './lost-quorum.ts';
 import { memberEvents } from './member-events.ts';
 import { pauseEvents } from './pause.ts';
@@ -102,6 +103,7 @@ function quorumEvents(): (step: Step) => readonly LogEvent[] {
   let reported: 'quorum.lost' | 'etcd.silent' | null = null;
   /** Set once this e2d has seen quorum. Only then does it know when quorum was lost. */
   let hadQuorum = false;
+  const progressOf = busyEvents(electionMs);
   return ({ atMs, snapshot }) => {
     const { context } = snapshot;
     if (snapshot.matches({ active: { running: { quorum: 'lost' } } })) {
@@ -110,6 +112,8 @@ function quorumEvents(): (step: Step) => readonly LogEvent[] {
       if (isDefragmenting && context.identity.requiredSize === 1) return [];
       lostAtMs ??= atMs;
       if (reported === 'quorum.lost' || atMs - lostAtMs < electionMs) return [];
+      const progress = progressOf(snapshot, { atMs, waitedMs: atMs - lostAtMs });
+      if (progress !== null) return progress;
       const peersWithQuorum = plausiblePeersWithQuorum(context).map(({ name }) => name);
       if (peersWithQuorum.length === 0) {
         reported = 'quorum.lost';

@@ -22,6 +22,7 @@ import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { MemberReport, WaitReport } from '../../../machines/status-report.ts';
 import { hostOf } from '../../base/config/host-of.ts';
 import { memberReports, namesOf } from '../../cluster/membership/member-reports.ts';
+import { busyEtcd } from './busy-etcd.ts';
 import { plausiblePeersWithQuorum } from './witnesses.ts';
 
 /**
@@ -33,10 +34,16 @@ export function quorumWait(snapshot: NodeSnapshot): WaitReport | null {
   const { context } = snapshot;
   return (
     movedAddressWait(context) ??
+    comparisonWait(snapshot) ??
     localEtcdWithoutQuorum(context) ??
     quorumLostToDamage(context) ??
     noMajorityWait(context)
   );
+}
+
+function comparisonWait(snapshot: NodeSnapshot): WaitReport | null {
+  const busy = snapshot.context.probe?.isComparing ? busyEtcd(snapshot) : null;
+  return busy && { rule: 'S36', sentence: `etcd is ${busy.activity}`, command: null };
 }
 
 /** Explains a loss of quorum that damaged data on other members has made permanent. */

@@ -54,6 +54,8 @@ export function memberEvents(): (step: Step) => readonly LogEvent[] {
   return ({ atMs, snapshot }) => {
     // Without quorum, every member may be unresponsive. That has its own event.
     if (!snapshot.matches({ active: { running: { quorum: 'held' } } })) return [];
+    // A member may not answer while e2d has it hash its keys (S36).
+    if (snapshot.context.probe?.isComparing) return [];
     return classifyOtherMembers(snapshot.context, atMs).flatMap(
       ({ member, kind: found }): readonly LogEvent[] => {
         const before = known.get(member.id);

@@ -177,7 +177,7 @@ function membershipStep({ context }: NodeSnapshot, { members }: NextStepInputs):
   if (suspicion === undefined) return null;
   const warning = unremovedMemberWarning(context);
   if (warning !== null) return `no automatic action: ${warning} (rule S11)`;
-  const { memberId, ground, sinceMs, lastMs } = suspicion;
+  const { memberId, ground, sinceMs, lastMs, extraMs = 0 } = suspicion;
   const { healthCheckTimeoutMs, learnerTimeoutMs } = settings.policy;
   const name = namesOf(members.filter(({ id }) => id === memberId));
   const timeLeft = (timeoutMs: number) =>
@@ -185,7 +185,7 @@ function membershipStep({ context }: NodeSnapshot, { members }: NextStepInputs):
   return ground === 'gone'
     ? say`wait for ${name} to return. ${{ action: 'await-replacement', after: timeLeft(healthCheckTimeoutMs) }} (rule S11)`
     : `wait for the learner ${name} to catch up, then promote it. The attempt times out in ` +
-        `${timeLeft(learnerTimeoutMs)} (rule S13)`;
+        `${timeLeft(learnerTimeoutMs + extraMs)} (rule S13)`;
 }
 
 function stuckPeersStep({ context }: NodeSnapshot): string | null {

@@ -18,6 +18,8 @@ export const handOverKey = '/_e2d/membership/handover';
 export const pauseKey = '/_e2d/pause';
 /** The prefix for the result of each member's latest defragmentation. */
 export const defragmentationPrefix = '/_e2d/defragmentation/';
+/** The prefix for each member's request to have its data compared with the others'. */
+export const comparisonsPrefix = '/_e2d/comparisons/';
 /** The snapshot that the cluster was restored from. The original e2d stored its time here. */
 export const snapshotMarkerKey = '/_e2d/snapshot';
 /** The plan for a restore of the running cluster that an operator requested. */

@@ -40,14 +40,15 @@ function lateComparison(
     hasYetToCompare: true,
     host: { dispute },
   };
-  const verdictAt = dataVerdicts(resources);
+  const stopped = new AbortController();
+  const verdictAt = dataVerdicts(resources, stopped.signal);
   const look = async (afterMs: number) => {
     nowMs += afterMs;
     verdictAt(serving);
     await new Promise((done) => setImmediate(done));
     return { ...verdictAt(serving), goesOn: resources.hasYetToCompare };
   };
-  return { look, hashes, recordCompared, dispute };
+  return { look, hashes, recordCompared, dispute, verdictAt, stopped };
 }
 
 test('S2: a late comparison finishes once a majority reports the same hash', async () => {
@@ -83,6 +84,24 @@ test('S2: a member that was sent the leader’s database does not count in outvo
 test('S2: a member that was sent the leader’s database does not confirm the leader’s data', async () => {
   const { look } = lateComparison({ a: 8, b: 7, c: 8 }, { c: true });
   expect(await look(0)).toMatchObject({ dataVerdict: { copies: ['c'] }, goesOn: true });
+});
+
+test('S36: a comparison counts although its hashing fails a probe', async () => {
+  const { verdictAt, recordCompared } = lateComparison({ a: 7, b: 7, c: 7 });
+  verdictAt(serving);
+  const linearizable = { code: 'deadline', message: 'no answer' };
+  expect(verdictAt({ ...serving, linearizable, databaseBytes: 3e9 })).toEqual({
+    isComparing: true,
+  });
+  await new Promise((done) => setImmediate(done));
+  expect(recordCompared).toHaveBeenCalledOnce();
+});
+
+test('S2: a comparison does not count for the next etcd process', async () => {
+  const { look, stopped } = lateComparison({ a: 7, b: 7, c: 7 });
+  const looking = look(0);
+  stopped.abort();
+  expect(await looking).toEqual({ goesOn: true });
 });
 
 function memoryDisputeStore(): DisputeStore {

@@ -127,3 +127,15 @@ describe('suspicions', () => {
     });
   });
 });
+
+test('a learner gets two more minutes for each GB', () => {
+  const members = [member('a'), member('b'), member('d', { learner: true })];
+  const large = { members, databaseBytes: 4e9, maxGapMs: Infinity };
+  const first = updateSuspicions([], facts(0, large));
+  const dueAfter = (extraMs: number) => {
+    const now = facts(policy.learnerTimeoutMs + extraMs, large);
+    return dueRemoval(updateSuspicions(first, now), policy, evidence({ members }));
+  };
+  expect(dueAfter(479_000)).toBeNull();
+  expect(dueAfter(480_000)).toMatchObject({ memberId: 'md' });
+});

@@ -200,3 +200,13 @@ test('S27: a repeated upgrade checks the binary again before etcd is stopped', (
   expect(run.running).toContain('fetchEtcd');
   expect(run.running).not.toContain('takeTurn');
 });
+
+test('a restart gets 30 s more for each GB, before it is given up or blamed on the change', () => {
+  const run = adopted(newVersion)
+    .send(probed({ databaseBytes: 4e9 }))
+    .done('takeTurn', { kind: 'granted', leaseId: '7', untilMs: 9 })
+    .done('handOverLeadership', { moved: false }, 'handOverBeforeRestart')
+    .done('stopEtcd', null, 'endBeforeRestart')
+    .done('launchEtcd', { pid: 8 });
+  expect([run.delayOf('turnDeadline'), run.delayOf('trialDeadline')]).toEqual([180_000, 420_000]);
+});

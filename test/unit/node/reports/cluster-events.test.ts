@@ -19,12 +19,12 @@ const timedOutProbe = probed({
   linearizable: timeoutError,
 });
 
-/** Returns a function that gives the log events of each step. Steps are ten seconds apart. */
-function eventCollector(): (run: ChartRun) => readonly LogEvent[] {
+/** Returns a function that gives the log events of each step. */
+function eventCollector(stepMs = 10_000): (run: ChartRun) => readonly LogEvent[] {
   const eventsOf = clusterEventReporter();
   let atMs = 0;
   return ({ snapshot, events }) => {
-    atMs += 10_000;
+    atMs += stepMs;
     return eventsOf({ atMs, snapshot, event: events.at(-1) ?? { type: '' }, effects: [] });
   };
 }
@@ -146,6 +146,48 @@ test('an e2d that starts without quorum logs who is present, and its own wait ti
       sentence: 'a has quorum. e2d waited 20s for it after starting',
     },
   ]);
+});
+
+describe('a silent etcd with a large database', () => {
+  const late = { code: 'deadline', message: 'no answer' };
+  const failed = { status: late, serializable: late, linearizable: late };
+  const silent = { ...failed, databaseBytes: 2e9 };
+  const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
+  const startingWith = (...peers: readonly Peer[]) =>
+    new ChartRun()
+      .done('prepare', prepared({ identity: known, data: { kind: 'readable', member: null } }))
+      .done('launchEtcd', { pid: 7 })
+      .send({ type: 'gossip.changed', atMs: 0, peers })
+      .send(probed(silent));
+  const newsOf = (run: ChartRun, steps: number) => {
+    const eventsOf = eventCollector();
+    return Array.from({ length: steps }, () => eventsOf(run).map(({ news }) => news)).flat();
+  };
+
+  test('is progress for as long as loading can take', () => {
+    const run = startingWith(peer('b', { ...serving, status: 'starting' }));
+    expect(newsOf(run, 9)).toEqual(['etcd.busy', 'etcd.busy', 'etcd.busy', 'quorum.lost']);
+  });
+
+  test('gets time for an election after it has loaded', () => {
+    const run = startingWith(peer('b', { ...serving, status: 'starting' }));
+    const eventsOf = eventCollector(3_000);
+    for (let step = 0; step < 5; step += 1) eventsOf(run);
+    expect(eventsOf(run.send(probed({ linearizable: late })))).toEqual([]);
+    expect(eventsOf(run)).toMatchObject([{ news: 'quorum.lost' }]);
+  });
+
+  test('is an error at once if the majority is absent, or if it had served', () => {
+    expect(newsOf(startingWith(), 2)).toEqual(['quorum.lost']);
+    expect(newsOf(settledVoter().send(probed(silent)), 2)).toEqual(['quorum.lost']);
+  });
+
+  test('is no error while e2d has it hashed, unless it reports that it has no leader', () => {
+    const hashing = { ...silent, isComparing: true } as const;
+    expect(newsOf(settledVoter().send(probed(hashing)), 2)).toEqual(['etcd.busy']);
+    const leaderless = probed({ ...hashing, status: status('a', { leaderId: null }) });
+    expect(newsOf(settledVoter().send(leaderless), 2)).toEqual(['quorum.lost']);
+  });
 });
 
 test('logs total data loss as an error immediately, and not again on approval', () => {

@@ -421,6 +421,7 @@ describe('e2d’s cluster changes', () => {
             [...'abc'].filter((name) => name !== by).map((name) => peer(name)),
           ),
           clock: cluster.clock,
+          databaseBytes: 4e9,
           examineTrust: async () => ({
             refusal: refused === null ? null : { rule: 'S14', sentence: refused },
             newlyTrusted: [],
@@ -435,12 +436,13 @@ describe('e2d’s cluster changes', () => {
     expect(await requestRestartLock(other)).toMatchObject({ kind: 'busy', holder: one });
     const { leaseId } = granted as { leaseId: string };
     const dependencies = deps(cluster, other!, [peer('a'), peer('b'), peer('c')]);
+    expect(await cluster.ask(dependencies.endpoint.grantedTime(leaseId))).toBe(45 + 4 * 30);
     const change = changeMembership({ kind: 'addLearner', peerUrl: peerUrlOf('d') }, dependencies);
     expect(await cluster.ask(change)).toMatchObject({ kind: 'busy' });
 
     // The restart outlasts its lock. No other member may restart while this one is down.
     cluster.node(one!).process.kill();
-    await cluster.clock.run(60_000);
+    await cluster.clock.run(180_000);
     expect(await requestRestartLock(other)).toMatchObject({
       kind: 'refused',
       refusal: { sentence: expect.stringContaining('only one member may be down at a time') },
