@@ -2,8 +2,11 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { isRunning, killAndWait, signal } from '../src/tools/playground/processes.ts';
+import { etcdctlFlags, registerTlsEndpoint } from '../test/support/client-access.ts';
+import { ClusterTls } from '../test/support/cluster-tls.ts';
 import { EtcdGateway } from '../test/support/etcd-gateway.ts';
 import { type HealthyView, healthyView } from '../test/support/healthy-view.ts';
 import { LoopbackBlock } from '../test/support/loopback.ts';
@@ -11,6 +14,8 @@ import { waitUntil } from '../test/support/wait-until.ts';
 import { findNodeWithRole } from './roles.ts';
 
 const run = promisify(execFile);
+/** Enough for a database of several GB. */
+export const withinMs = 1_800_000;
 
 /** How etcd joins: `new` with the initial members, or `existing` with the current members. */
 export interface Join {
@@ -25,6 +30,7 @@ export class PlainMember {
   readonly gateway: EtcdGateway;
   readonly #directory: string;
   readonly #flags: readonly string[];
+  readonly #scheme: 'http' | 'https';
   #etcd: ChildProcess | null = null;
 
   constructor(options: {
@@ -32,16 +38,20 @@ export class PlainMember {
     name: string;
     directory: string;
     flags: readonly string[];
+    tls: ClusterTls | null;
   }) {
-    this.host = options.host;
+    const { host, tls } = options;
+    this.host = host;
     this.name = options.name;
     this.#directory = options.directory;
-    this.#flags = options.flags;
-    this.gateway = new EtcdGateway(`${options.host}:2379`);
+    this.#flags = [...options.flags, ...(tls === null ? [] : tlsFlags(tls, host))];
+    this.#scheme = tls === null ? 'http' : 'https';
+    if (tls !== null) registerTlsEndpoint(`${host}:2379`, tls.client);
+    this.gateway = new EtcdGateway(`${host}:2379`);
   }
 
   get peerUrl(): string {
-    return `http://${this.host}:2380`;
+    return `${this.#scheme}://${this.host}:2380`;
   }
 
   get etcdPid(): number {
@@ -53,7 +63,7 @@ export class PlainMember {
   start(join: Join, moreFlags: readonly string[] = [], binDir?: string): void {
     mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
     const log = openSync(`${this.#directory}.log`, 'a');
-    const client = `http://${this.host}:2379`;
+    const client = `${this.#scheme}://${this.host}:2379`;
     this.#etcd = spawn(
       binDir === undefined ? binaryPath('etcd') : `${binDir}/etcd`,
       [
@@ -82,7 +92,7 @@ export class PlainMember {
     signal(pid, 'SIGTERM');
     await waitUntil(() => !isRunning(pid), {
       what: 'etcd has exited',
-      withinMs: 30_000,
+      withinMs,
       everyMs: 5,
     });
   }
@@ -104,13 +114,15 @@ export class PlainMember {
 /** The reference: a cluster of plain etcd processes with a static configuration and no manager. */
 export class PlainCluster {
   readonly nodes: PlainMember[];
+  readonly tls: ClusterTls | null;
   readonly #directory = mkdtempSync(join(tmpdir(), 'plain-etcd-'));
   readonly #killAll = (): void => {
     for (const node of this.nodes) node.destroy();
   };
 
   /** `flags` are given to every etcd, so that both sides run with the same tuning. */
-  constructor(size: number, flags: readonly string[]) {
+  constructor(size: number, flags: readonly string[], { hasTls = false } = {}) {
+    this.tls = hasTls ? new ClusterTls(this.#directory) : null;
     const block = new LoopbackBlock();
     this.nodes = Array.from({ length: size }, (_, index) => {
       const name = `n${index + 1}`;
@@ -119,6 +131,7 @@ export class PlainCluster {
         name,
         directory: join(this.#directory, name),
         flags,
+        tls: this.tls,
       });
     });
     process.on('exit', this.#killAll);
@@ -140,7 +153,7 @@ export class PlainCluster {
 
   async isHealthy(everyMs = 20): Promise<HealthyView> {
     const what = 'the reference cluster is healthy';
-    return waitUntil(() => healthyView(this.nodes), { what, withinMs: 60_000, everyMs });
+    return waitUntil(() => healthyView(this.nodes), { what, withinMs, everyMs });
   }
 
   async destroy(): Promise<void> {
@@ -196,7 +209,7 @@ export async function saveByScript({ nodes }: PlainCluster, file: string): Promi
 }
 
 /** Does a rolling restart with the etcd in `binDir`, leader last, as an operator would. */
-export async function restartByScript(cluster: PlainCluster, binDir: string): Promise<void> {
+export async function restartByScript(cluster: PlainCluster, binDir?: string): Promise<void> {
   const leader = await findNodeWithRole(cluster.nodes, 'leader');
   for (const node of [...cluster.nodes.filter((one) => one !== leader), leader]) {
     if (node === leader) await transferLeadershipByScript(cluster);
@@ -225,18 +238,31 @@ export function initialClusterOf(nodes: readonly PlainMember[]): string {
 
 /** Retries until the command succeeds. It fails while there is no leader or the learner lags. */
 async function etcdctl(endpoints: string, ...args: string[]): Promise<string> {
+  const startedAtMs = performance.now();
   return waitUntil(
     async () => {
+      // Constant retries would take a core from a learner that loads a large database.
+      if (performance.now() - startedAtMs > 3_000) await pause(250);
       const options = { env: { ...withoutEtcdVariables(), ETCDCTL_API: '3' } };
-      const flags = ['--endpoints', endpoints, '--command-timeout', '1s'];
+      const flags = [...etcdctlFlags(endpoints.split(',')), '--command-timeout', '1s'];
       const { stdout } = await run(binaryPath('etcdctl'), [...flags, ...args], options);
       return stdout;
     },
-    { what: `etcdctl ${args.join(' ')} succeeds`, withinMs: 60_000, everyMs: 20 },
+    { what: `etcdctl ${args.join(' ')} succeeds`, withinMs, everyMs: 20 },
   );
 }
 
-function binaryPath(name: string): string {
+function tlsFlags(tls: ClusterTls, host: string): readonly string[] {
+  const pair = tls.authority.issue('etcd', [host, '127.0.0.1']);
+  const { certificate, key } = tls.pairFiles(host, pair);
+  return ['--', '--peer-'].flatMap((prefix) => [
+    `${prefix}cert-file=${certificate}`,
+    `${prefix}key-file=${key}`,
+    `${prefix}trusted-ca-file=${tls.caFile}`,
+  ]);
+}
+
+export function binaryPath(name: string): string {
   const directory = process.env['E2D_ETCD_BIN_DIR'];
   return directory === undefined ? name : join(directory, name);
 }

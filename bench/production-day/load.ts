@@ -1,0 +1,125 @@
+import { randomInt } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
+import { largest } from '../../machines/largest.ts';
+import { createEtcdEndpoint } from '../../src/adapters/etcd/client/create-endpoint.ts';
+import type { EtcdEndpoint } from '../../src/adapters/etcd/client/endpoint.ts';
+import { waitUntil } from '../../test/support/wait-until.ts';
+import { withinMs } from '../plain-cluster.ts';
+import { keyAt, newValue } from './database.ts';
+import type { Figures } from './results.ts';
+import type { Side } from './side.ts';
+
+const writesPerEvent = 10;
+const writesPerLease = 300;
+const leaseSeconds = 20;
+
+/**
+ * Starts writes at a fixed rate, without waiting for earlier ones, so a stall counts for every
+ * write that it delays. Like etcd's Go client, it spreads them over the members that are up.
+ */
+export class Load {
+  readonly #endpoints: readonly EtcdEndpoint[];
+  readonly #down = new Set<EtcdEndpoint>();
+  readonly #writes: { revision: number; atMs: number; tookMs: number }[] = [];
+  readonly #keyCount: number;
+  #lease: Promise<string | null> = Promise.resolve(null);
+  #timer: NodeJS.Timeout | undefined;
+  #started = 0;
+  #isClosed = false;
+
+  constructor({ members, client }: Side, keyCount: number) {
+    const tls = {
+      ca: readFileSync(client.ca),
+      certificate: readFileSync(client.certificate),
+      key: readFileSync(client.key),
+    };
+    this.#keyCount = keyCount;
+    this.#endpoints = members.map(({ gateway }) =>
+      createEtcdEndpoint(`https://${gateway.endpoint}`, { tls, timeoutMs: 60_000 }),
+    );
+  }
+
+  async start(rate: number): Promise<void> {
+    await Promise.all(this.#endpoints.map((endpoint) => this.#awaitMember(endpoint)));
+    const startedAtMs = performance.now();
+    this.#timer = setInterval(() => {
+      const due = (rate * (performance.now() - startedAtMs)) / 1_000;
+      while (this.#started < due) void this.#write(this.#started++);
+    }, 1_000 / rate);
+  }
+
+  /** The age of the oldest acknowledged write after this revision. */
+  ageAfterMs(storedRevision: number): number {
+    const oldest = this.#writes.find(({ revision }) => revision > storedRevision);
+    return oldest === undefined ? 0 : performance.now() - oldest.atMs;
+  }
+
+  /** Discards the history from before this load. */
+  async compact(): Promise<void> {
+    const first = await waitUntil(() => this.#writes[0], { what: 'a write succeeds', withinMs });
+    await this.#endpoints[0]?.compact(first.revision, { timeoutMs: withinMs });
+  }
+
+  async finish(): Promise<Figures> {
+    clearInterval(this.#timer);
+    const what = 'all writes are acknowledged';
+    await waitUntil(() => this.#writes.length === this.#started, { what, withinMs });
+    const times = this.#writes.map(({ tookMs }) => tookMs).sort((left, right) => left - right);
+    const p99Ms = times[Math.floor(0.99 * times.length)] ?? 0;
+    return { writes: times.length, longestMs: largest(times), p99Ms };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    clearInterval(this.#timer);
+    for (const endpoint of this.#endpoints) endpoint.close();
+  }
+
+  async #write(index: number): Promise<void> {
+    const startedAtMs = performance.now();
+    if (index % writesPerLease === 0)
+      this.#lease = this.#send(index, (endpoint) => endpoint.grantLease(leaseSeconds));
+    const isEvent = index % writesPerEvent === 0;
+    const key = isEvent ? `/registry/events/event-${index}` : keyAt(randomInt(this.#keyCount));
+    let leaseId = isEvent ? await this.#lease : null;
+    const result = await this.#send(index, (endpoint) => {
+      const put = { kind: 'put', key, value: newValue(), ...(leaseId && { leaseId }) } as const;
+      // The lease may have expired before a retry.
+      leaseId = null;
+      return endpoint.transact({ conditions: [], success: [put] });
+    });
+    const atMs = performance.now();
+    if (result)
+      this.#writes.push({ revision: Number(result.revision), atMs, tookMs: atMs - startedAtMs });
+  }
+
+  /** Retries until the request succeeds. Null if the load is closed first. */
+  async #send<T>(
+    index: number,
+    request: (endpoint: EtcdEndpoint) => Promise<T>,
+  ): Promise<T | null> {
+    while (!this.#isClosed) {
+      const up = this.#endpoints.filter((endpoint) => !this.#down.has(endpoint));
+      const endpoint = up[index % up.length];
+      if (endpoint === undefined) {
+        await pause(50);
+        continue;
+      }
+      try {
+        return await request(endpoint);
+      } catch {
+        void this.#awaitMember(endpoint);
+      }
+    }
+    return null;
+  }
+
+  async #awaitMember(endpoint: EtcdEndpoint): Promise<void> {
+    if (this.#down.has(endpoint)) return;
+    this.#down.add(endpoint);
+    const serves = () => this.#isClosed || endpoint.linearizableRead().then(() => true);
+    await waitUntil(serves, { what: `${endpoint.url} serves`, withinMs });
+    this.#down.delete(endpoint);
+  }
+}
