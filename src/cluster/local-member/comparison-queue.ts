@@ -5,7 +5,7 @@ import type { Clock } from '../../base/clock/clock.ts';
 import { pause } from '../../base/clock/pause.ts';
 import type { DataComparison } from '../membership/compare-data.ts';
 
-/** The first pause lets the other nodes queue up, and lets a restore write its records. */
+/** The first pauses let the other nodes queue up, and let a restore write its records. */
 const pollEveryMs = 2_000;
 const timeoutMs = 5_000;
 const [waiting, confirmed] = ['waiting', 'confirmed'];
@@ -59,6 +59,7 @@ async function awaitTurn(
   const key = `${comparisonsPrefix}${memberId}`;
   const enqueue = () => send({ kind: 'put', key, value: waiting, leaseId });
   const untilMs = clock.nowMs() + limitMs;
+  let lastCount = 0;
   await enqueue();
   while (clock.nowMs() < untilMs) {
     await pause(pollEveryMs, clock, signal);
@@ -69,9 +70,11 @@ async function awaitTurn(
     const [oldest, ...later] = requests
       .filter(({ value }) => value === waiting)
       .toSorted((left, right) => Number(left.modRevision) - Number(right.modRevision));
+    const isGrowing = requests.length > lastCount;
+    lastCount = requests.length;
     // A restore clears e2d's keys when the cluster first serves (S5).
     if (ownRequest === undefined) await enqueue();
-    else if (oldest === ownRequest) return later;
+    else if (oldest === ownRequest && !isGrowing) return later;
   }
   return [];
 }

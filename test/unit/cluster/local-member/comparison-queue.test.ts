@@ -53,9 +53,11 @@ function queue(hashes: readonly (number | null)[] = [7, 7, 7]) {
 
 test('S36: nodes share one comparison, even if a restore clears their requests', async () => {
   const { keys, steps, start } = queue();
-  const [, ...others] = [start('a'), start('b'), start('c')];
+  const [, ...others] = [start('a'), start('b')];
   await vi.advanceTimersByTimeAsync(100);
   keys.clear();
+  await vi.advanceTimersByTimeAsync(5_000);
+  others.push(start('c'));
   await vi.runAllTimersAsync();
   expect(steps).toEqual(['a', 'done']);
   expect(await Promise.all(others)).toEqual(['confirmed', 'confirmed']);
@@ -78,7 +80,7 @@ test('S2: a request made during a comparison is not confirmed by it', async () =
   await vi.advanceTimersByTimeAsync(5_000);
   crash.abort();
   const restarted = start('b');
-  await vi.advanceTimersByTimeAsync(7_500);
+  await vi.advanceTimersByTimeAsync(9_500);
   expect(keys.get(`${comparisonsPrefix}b`)?.value).toBe('waiting');
   await Promise.all([first, restarted, vi.runAllTimersAsync()]);
   expect(steps).toEqual(['a', 'done', 'b', 'done']);
