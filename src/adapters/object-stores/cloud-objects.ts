@@ -21,9 +21,9 @@ import {
   storeError,
 } from './store-error.ts';
 import {
-  type ObjectResponse,
   isLargeBody,
   largeBodyTimeoutMs,
+  type ObjectResponse,
   type Part,
   type PartReceiver,
   resumableDownload,
