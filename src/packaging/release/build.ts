@@ -104,22 +104,22 @@ async function buildRelease(plan: Plan, work: string, output: string): Promise<v
   });
 }
 
-if (process.argv.includes('--help') || process.argv.includes('-h')) {
-  process.stdout.write(usage);
-  process.exit();
+async function main(): Promise<void> {
+  let plan: Plan | undefined;
+  process.umask(0o022);
+  const work = mkdtempSync(join(tmpdir(), 'e2d-release-'));
+  try {
+    plan = planRelease(projectRoot, process.argv.slice(2), process.env);
+    const output = join(projectRoot, 'dist', plan.standIns === null ? 'release' : 'rehearsal');
+    await buildRelease(plan, work, output);
+    report(`Built e2d ${plan.version} in ${output}.`);
+  } catch (error) {
+    report(`Cannot build the release. ${textOf(error)}`);
+    process.exitCode = plan === undefined ? 2 : 1;
+  } finally {
+    rmSync(work, { recursive: true, force: true });
+  }
 }
 
-let plan: Plan | undefined;
-process.umask(0o022);
-const work = mkdtempSync(join(tmpdir(), 'e2d-release-'));
-try {
-  plan = planRelease(projectRoot, process.argv.slice(2), process.env);
-  const output = join(projectRoot, 'dist', plan.standIns === null ? 'release' : 'rehearsal');
-  await buildRelease(plan, work, output);
-  report(`Built e2d ${plan.version} in ${output}.`);
-} catch (error) {
-  report(`Cannot build the release. ${textOf(error)}`);
-  process.exitCode = plan === undefined ? 2 : 1;
-} finally {
-  rmSync(work, { recursive: true, force: true });
-}
+if (process.argv.includes('--help') || process.argv.includes('-h')) process.stdout.write(usage);
+else await main();
