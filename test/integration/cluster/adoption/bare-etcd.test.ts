@@ -1,5 +1,5 @@
 import { join, resolve } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { TestCluster } from '../../../support/cluster.ts';
 import {
   type ClusterMonitors,
@@ -31,6 +31,8 @@ describe.each(binDirs)('the etcd of %s', (binDir) => {
   };
 
   beforeAll(async () => {
+    // With one thread, etcd spends less CPU time looking for work.
+    vi.stubEnv('GOMAXPROCS', '1');
     for (const node of cluster.nodes) await startPlainEtcd(cluster, node, binDir);
     before = await cluster.isHealthy();
     witnesses = { writer: cluster.writer(), recorder: cluster.recorder() };
