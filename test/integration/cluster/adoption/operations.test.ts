@@ -15,6 +15,8 @@ async function startAdoptedCluster(
   { size = 1, flags = [] as readonly string[] } = {},
 ) {
   vi.stubEnv('E2D_ETCD_BIN_DIR', '');
+  // With one thread, etcd spends less CPU time looking for work.
+  vi.stubEnv('GOMAXPROCS', '1');
   onTestFinished(() => void vi.unstubAllEnvs());
   const cluster = new TestCluster({ size, flags: ['--etcd-cache-dir', cacheDir, ...flags] });
   onTestFinished(() => cluster.destroy());
