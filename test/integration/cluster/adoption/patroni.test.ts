@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { z } from 'zod';
 import { hasSystemd } from '../../../../src/cluster/adoption/systemd.ts';
 import { CertificateAuthority } from '../../../support/certificates.ts';
@@ -92,11 +92,15 @@ describe.skipIf(blocker !== null)(`S32: the etcd of Patroni (${blocker ?? 'real'
         await until(`every Patroni reads "${value}"`, hasValue);
       }
     }
-    for (const node of nodes) expect(await observe(node), await explain()).toEqual(before);
+    const observed: unknown[] = [];
+    for (const node of nodes) observed.push(await observe(node));
+    expect(observed, await explain()).toEqual(nodes.map(() => before));
     for (const { log } of patronis) expect(log).not.toMatch(/demot|promoted self/i);
   }
 
   async function startEtcd(): Promise<void> {
+    // With one thread, etcd spends less CPU time looking for work.
+    vi.stubEnv('GOMAXPROCS', '1');
     file('ca.crt', ca.certificate);
     file('client.crt', client.certificate);
     file('client.key', client.key);
