@@ -52,12 +52,14 @@ describe.skipIf(blocker !== null)(`etcd below systemd (${blocker ?? 'real'})`, (
 
   beforeAll(async () => {
     machine = await AdoptingMachine.boot();
+    // With one thread, etcd spends less CPU time looking for work.
+    await machine.run('systemctl set-environment GOMAXPROCS=1');
     await machine.run('install -d -o etcd /var/lib/etcd');
     for (const name of names) {
       await machine.run(`cat > /etc/systemd/system/etcd-${name}.service`, unitOf(name));
     }
     await machine.run('systemctl enable --now etcd-n1 etcd-n2 etcd-n3');
-    await machine.startWriter(endpointsEnv);
+    await machine.startWriter(`GOMAXPROCS=1 GOGC=off ${endpointsEnv}`);
   });
 
   afterAll(() => machine.end());
