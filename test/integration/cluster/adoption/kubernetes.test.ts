@@ -9,7 +9,12 @@ const pki = '/etc/kubernetes/pki/etcd';
 
 function etcdctlEnv(port: number, directory: string): string {
   const endpoints = nodes.map(({ host }) => `https://${host}:${port}`).join();
-  return `ETCDCTL_ENDPOINTS=${endpoints} ETCDCTL_CACERT=${directory}/ca.crt ETCDCTL_CERT=${directory}/n1.crt ETCDCTL_KEY=${directory}/n1.key`;
+  return [
+    // The writer starts etcdctl for each write, and these make that cheaper.
+    'GOMAXPROCS=1 GOGC=off',
+    `ETCDCTL_ENDPOINTS=${endpoints} ETCDCTL_CACERT=${directory}/ca.crt`,
+    `ETCDCTL_CERT=${directory}/n1.crt ETCDCTL_KEY=${directory}/n1.key`,
+  ].join(' ');
 }
 
 /** The flags that kubeadm writes into its manifest. */
@@ -67,6 +72,8 @@ describe.skipIf(bootBlocker() !== null)('a Kubernetes node', () => {
 
   beforeAll(async () => {
     machine = await AdoptingMachine.boot();
+    // With one thread, etcd spends less CPU time looking for work.
+    await machine.run('systemctl set-environment GOMAXPROCS=1');
     await startKubelet(machine);
   });
 
