@@ -27,7 +27,9 @@ test('a single node with TLS and its commands never need the advertised address'
 
 // company-setup.test.ts takes a cluster with TLS through the other kinds of loss.
 test('five nodes with a separate peer CA survive kills, a lost disk and a restart', async () => {
-  const { life } = newLife({ size: 5, tls: { separatePeers: true } });
+  // None of these stages waits for a snapshot.
+  const flags = ['--snapshot-interval', '20s'];
+  const { life } = newLife({ size: 5, tls: { separatePeers: true }, flags });
   await life.bootstraps();
   await life.adopts();
   await life.survivesKillOfEtcd();
