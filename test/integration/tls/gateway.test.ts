@@ -126,7 +126,8 @@ describe.each([etcd34, etcd36])('the JSON gateway of etcd %s with mutual TLS', (
 describe('the JSON gateway with TLS, if e2d logs in with a password', () => {
   const { at, as, etcd, serve, warnings, restart } = gatewayNode(etcd36);
   const login = ['--etcd-user', 'e2d', '--etcd-password-file', at('password')];
-  const flags = [...login, '--initial-auth', '--grpc-gateway'];
+  const authFlags = [...login, '--initial-auth', '--etcd-extra-args=--bcrypt-cost=4'];
+  const flags = [...authFlags, '--grpc-gateway'];
   const ignoringNames = '--client-cert-login=false';
   const needsPassword = async (client: GatewayAccess) => {
     expect((await put(client, '/a')).text).toMatch(/user name is empty|permission denied/);
@@ -154,7 +155,7 @@ describe('the JSON gateway with TLS, if e2d logs in with a password', () => {
 
   test('with server TLS it is on by default, and needs only a password', async () => {
     const { url, ca } = as('client');
-    await restart(...login, '--initial-auth', '--client-cert-auth=false');
+    await restart(...authFlags, '--client-cert-auth=false');
     await enablesAgain('--client-cert-auth=false');
     await needsPassword({ url, ca });
   });
