@@ -62,8 +62,11 @@ test('reports that it would have replaced a dead member with a spare, and that t
   victim.restart();
   await waitUntilEtcdHealthy(victim);
   const readDisagreements = () => disagreements(first, second, third, fourth);
-  await waitUntil(
-    async () => /had not done so by \S+, when the member came back/.test(await readDisagreements()),
+  const output = await waitUntil(
+    async () => {
+      const text = await readDisagreements();
+      return /had not done so by \S+, when the member came back/.test(text) ? text : null;
+    },
     {
       what: 'the log shows that the member is back',
       withinMs: 20_000,
@@ -71,7 +74,7 @@ test('reports that it would have replaced a dead member with a spare, and that t
       explain: readDisagreements,
     },
   );
-  expect(await readDisagreements()).toMatch(
+  expect(output).toMatch(
     /e2d would have removed member m1: all checks have shown member m1 as down for/,
   );
 });
