@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { watch } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { lockKey } from '../../../src/adapters/etcd/e2d-keys/keys.ts';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { lockKey, requestsKey } from '../../../src/adapters/etcd/e2d-keys/keys.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { cacheDir, etcd35, etcd36 } from '../../support/etcd-versions.ts';
 import { KillSwitch } from '../../support/kill-switch.ts';
@@ -251,6 +251,9 @@ test(`client guarantees hold during an upgrade from etcd ${oldVersion} to ${newV
       return (await nodesRunning(newVersion)).length === 3;
     });
     await until('e2d has recorded the upgrade as finished', async () => {
+      // Reading the key is much cheaper than starting the command.
+      const [requests] = await first!.gateway.list(requestsKey);
+      if (JSON.parse(requests!.value).at(-1).outcome === 'under way') return false;
       const { stdout } = await first!.run('cluster', 'history');
       return stdout.includes(`etcd ${newVersion}; completed `);
     });
@@ -328,8 +331,14 @@ test('client guarantees hold while members are defragmented', () =>
     return healthyVoters(3);
   }));
 
-test.each(corruptions)('the recorded history is rejected with $name', async (corruption) => {
-  const history = structuredClone(workload.history);
-  corruption.apply(history);
-  expect(await violationKinds(history)).toContain(corruption.violation);
+describe('after the cluster has stopped', () => {
+  beforeAll(async () => {
+    await Promise.all(nodes.map((node) => node.killBoth()));
+  });
+
+  test.each(corruptions)('the recorded history is rejected with $name', async (corruption) => {
+    const history = structuredClone(workload.history);
+    corruption.apply(history);
+    expect(await violationKinds(history)).toContain(corruption.violation);
+  });
 });
