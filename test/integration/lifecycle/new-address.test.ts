@@ -53,25 +53,6 @@ test.each([
   await expectNothingLost(cluster, witnesses, nodes);
 });
 
-test('S22: a copy of the only member’s disk is not started until the original stops', async () => {
-  const single = new TestCluster({ size: 1 });
-  onTestFinished(() => single.destroy());
-  await single.startHealthy();
-  const [original] = single.nodes as [TestNode];
-  await original.isSettled();
-  const copy = single.addNode({ name: original.name });
-  cpSync(original.dataDir, copy.dataDir, { recursive: true, filter: isCopied(['etcd.pid']) });
-  copy.start();
-  const { waitingFor } = await copy.isInState(/awaitingOperator/);
-  expect(waitingFor).toMatchObject({
-    rule: 'S22',
-    sentence: expect.stringMatching(/is a copy of member \w+, which is running at/),
-  });
-  expect(copy.etcdPids).toEqual([]);
-  await original.killBoth();
-  await single.isHealthy([copy]);
-});
-
 test.each([
   ['with its state directory', false],
   ['without it', true],
@@ -131,6 +112,8 @@ test('members that all moved one at a time need no new bootstrap addresses', asy
     await moved.isSettled();
   }
   expectNoMembershipChange(before, witnesses.recorder);
+  // No member is left at the addresses that these two know.
+  await Promise.all([witnesses.writer.stop(), witnesses.recorder.stop()]);
   await Promise.all(nodes.map((node) => node.killBoth()));
   for (const node of nodes) node.start();
   await cluster.isHealthy(nodes);
@@ -166,4 +149,24 @@ test('if all addresses changed, starting one node at its old address recovers th
   const { members } = await cluster.isHealthy(moved);
   expect(members.map(({ id }) => id).sort()).toEqual(before.members.map(({ id }) => id).sort());
   for (const node of moved) await witnesses.writer.assertAllAcknowledged(node.gateway);
+  await Promise.all(moved.map((node) => node.killBoth()));
+});
+
+test('S22: a copy of the only member’s disk is not started until the original stops', async () => {
+  const single = new TestCluster({ size: 1 });
+  onTestFinished(() => single.destroy());
+  await single.startHealthy();
+  const [original] = single.nodes as [TestNode];
+  await original.isSettled();
+  const copy = single.addNode({ name: original.name });
+  cpSync(original.dataDir, copy.dataDir, { recursive: true, filter: isCopied(['etcd.pid']) });
+  copy.start();
+  const { waitingFor } = await copy.isInState(/awaitingOperator/);
+  expect(waitingFor).toMatchObject({
+    rule: 'S22',
+    sentence: expect.stringMatching(/is a copy of member \w+, which is running at/),
+  });
+  expect(copy.etcdPids).toEqual([]);
+  await original.killBoth();
+  await single.isHealthy([copy]);
 });
