@@ -115,6 +115,7 @@ describe('three nodes with proxy variables for a proxy that forbids everything',
     await expectNothingLost(cluster, witnesses);
     expectNoMembershipChange(before, witnesses.recorder);
     expect(proxy.asked).toBe('');
+    await Promise.all([witnesses.writer.stop(), witnesses.recorder.stop()]);
   });
 
   test('restart from their data although every etcd was falsely told that it was removed', async () => {
