@@ -58,6 +58,7 @@ test('a lost disk is replaced only after the pause ends', async () => {
   );
   await recorder.hasLooked();
   expectNoMembershipChange(before, recorder);
+  await recorder.stop();
 
   // The command must work on this node although its etcd is not running.
   const resumed = await runClusterCommand(lost, 'resume');
