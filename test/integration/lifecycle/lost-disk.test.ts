@@ -82,6 +82,7 @@ describe('three nodes, one of which loses its disk and comes back at the same ad
       await lost.hasLogged(/etcd 3\.4\.23 is too old to join/, 20_000);
       await recorder.hasLooked();
       expectNoMembershipChange(before, recorder);
+      await recorder.stop();
       await lost.stop();
       lost.start();
       await expectReplaced(lost);
