@@ -152,6 +152,7 @@ describe('three nodes, one of which is down for longer than the timeout', () => 
   });
 
   test('no member is removed beyond the hourly limit', async () => {
+    await witnesses.recorder.stop();
     const leader = await cluster.leader();
     // A machine that loses its disk again counts only once.
     const lost = cluster.nodes.find((node) => node !== leader && node !== replacedInPlace)!;
