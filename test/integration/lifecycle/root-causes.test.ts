@@ -98,6 +98,7 @@ describe('status names the root cause', () => {
     await etcdctl(node, 'user', 'add', 'root:secret');
     await etcdctl(node, 'auth', 'enable');
     await waitForReport(node, 'the rejection', ({ etcd }) => etcd.state === 'unhealthy');
+    await waitForWarning(node, /lacks valid credentials/);
     const statusText = async () => {
       const { stdout } = await node.run('status');
       return stdout.includes('lacks valid credentials') && stdout;
