@@ -12,6 +12,7 @@ import { childEnvironment, testedRuntime } from '../../support/test-node.ts';
 const projectDir = resolve(import.meta.dirname, '../../..');
 const main = join(projectDir, 'dist/src/cli/main.js');
 const machine = join(projectDir, 'test/support/printed-machine.sh');
+const awaitStatus = join(projectDir, 'test/support/await-status.mjs');
 
 /** Runs shell lines on an isolated machine, expects each to succeed, and returns their output. */
 async function run(lines: readonly string[], cwd = projectDir): Promise<string> {
@@ -77,9 +78,17 @@ const loseAllDisks = [
 ];
 const startAll = [start(5), start(6), 'systemctl start e2d'];
 
+/** Repeats `command` until it succeeds, but rarely while the JSON status does not match `hint`. */
+function poll(command: string, hint: string, stateDir = '/var/lib/e2d/etcd/e2d'): string {
+  return `until node '${awaitStatus}' ${stateDir} '${hint}'; ${command}; do sleep 1; done`;
+}
+
 /** Waits until the local node requires an operator because of `rule`. */
 function waitForOperatorPrompt(rule: string): string {
-  return `until e2d status --verbose | tr '\\n' ' ' | grep 'awaitingOperator.*(rule ${rule})'; do sleep 1; done`;
+  return poll(
+    `e2d status --verbose | tr '\\n' ' ' | grep 'awaitingOperator.*(rule ${rule})'`,
+    `awaitingOperator.*"rule":"${rule}"`,
+  );
 }
 
 /** The config file of a node with TLS, for commands that need more than the control socket. */
@@ -103,9 +112,11 @@ function whileBackingUp(block: string, ...meanwhile: readonly string[]): string 
 }
 
 /** Waits until the metrics match, and prints them for `section`. */
-function printMetrics(name: string, pattern: string, flags = ''): string {
+function printMetrics(name: string, pattern: string, hint: string, stateDir?: string): string {
+  const flags = stateDir === undefined ? '' : `--state-dir ${stateDir}`;
   const matches = `e2d metrics ${flags} > metrics; grep -q '${pattern}' metrics`;
-  return `until ${matches}; do sleep 0.5; done; echo '<${name}>'; cat metrics; echo '</${name}>'`;
+  const wait = poll(matches, hint, stateDir ?? 'data/e2d');
+  return `${wait}; echo '<${name}>'; cat metrics; echo '</${name}>'`;
 }
 
 function section(output: string, name: string): string {
@@ -114,7 +125,8 @@ function section(output: string, name: string): string {
 
 /** Follows the pages of `e2d backup`. To it, the local node is an etcd like any other. */
 function backupPages(): string {
-  const service = '--state-dir /var/lib/e2d-backup';
+  const stateDir = '/var/lib/e2d-backup';
+  const service = `--state-dir ${stateDir}`;
   const atPoint = (block: string) =>
     block
       .replace('diff 1h 10m', 'diff "$point" now')
@@ -132,7 +144,12 @@ function backupPages(): string {
     // Recorded times are accurate to one second.
     'ask put /app/settings kept; sleep 2; point=$(date -u +%FT%T.%3NZ); sleep 2',
     'revision=$(ask del /app/settings -w fields | sed -n \'s/"Revision" : //p\')',
-    printMetrics('healthy', "^e2d_changes_stored_revision.* '$revision'$", service),
+    printMetrics(
+      'healthy',
+      "^e2d_changes_stored_revision.* '$revision'$",
+      `"revision":'$revision'`,
+      stateDir,
+    ),
     `e2d snapshot save ${service} | grep '^Saved snapshot'`,
     `{ e2d restore latest --dry-run ${service} || true; } 2>&1 | grep 'manages no cluster'`,
     `{ e2d status --cluster ${service} || true; } 2>&1 | grep 'etcdctl endpoint status'`,
@@ -148,14 +165,14 @@ function backupPages(): string {
     "{ e2d status || true; } 2>&1 | grep 'systemctl start e2d-backup'",
     whileBackingUp(
       'unset ETCDCTL_CERT ETCDCTL_KEY\ne2d backup',
-      printMetrics('no-certificate', '^e2d_needs_operator 1'),
+      printMetrics('no-certificate', '^e2d_needs_operator 1', '"needsOperator":true'),
       'e2d status',
     ),
     whileBackingUp(
       'e2d backup --snapshot-backup-url file:///var/lib/late --snapshot-interval 1s',
-      printMetrics('no-store', '^e2d_needs_operator 1'),
+      printMetrics('no-store', '^e2d_needs_operator 1', '"needsOperator":true'),
       'mkdir /var/lib/late; e2d status --wait; mv /var/lib/{late,lost}; ask put /app/next 1',
-      printMetrics('lost-store', '^e2d_snapshot_failures.* [3-9]$'),
+      printMetrics('lost-store', '^e2d_snapshot_failures.* [3-9]$', '"failures":[3-9]'),
     ),
   ];
   return `(${lines.join('\n').replaceAll('s3://BUCKET/', 'file:///var/lib/stores/')}\n)`;
@@ -307,7 +324,10 @@ describe.skipIf(partitionBlocker() !== null)(
           printed('docs/runbooks/the-database-is-full.md: The database is full, 3'),
           'kill -9 $(ip netns pids m5) $(ip netns pids m6); rm -r 5 6',
           // While gossip shows one of them as alive, "e2d recover" correctly proposes nothing.
-          `until [ "$(e2d status --json | grep -o '"liveness": *"failed"' | wc -l)" = 2 ]; do sleep 1; done`,
+          poll(
+            `[ "$(e2d status --json | grep -o '"liveness": *"failed"' | wc -l)" = 2 ]`,
+            '("liveness":"failed".*){2}',
+          ),
           printed('docs/runbooks/quorum-is-lost-permanently.md: Quorum is lost permanently'),
           start(5),
           start(6),
@@ -379,7 +399,7 @@ describe.skipIf(partitionBlocker() !== null)(
           // The distribution's own etcd has taken the port first.
           'node -e "net.createServer().listen(2379)" & echo $! > "$folder/etcd.pid"',
           'systemctl start e2d',
-          'until e2d status | grep S22; do sleep 1; done',
+          poll('e2d status | grep S22', 'S22'),
           printed("docs/runbooks/etcds-port-is-in-use.md: etcd's port is in use"),
           waitHealthy,
           `systemctl stop e2d; mv ${disk} /var/lib/disk; mkdir ${disk}`,
@@ -482,12 +502,12 @@ describe.skipIf(partitionBlocker() !== null)(
           // Another member is asked, to show that the new password is replicated.
           'ask() { etcdctl --endpoints 10.0.0.5:2379 --command-timeout 30s "$@"; }',
           'ask put key kept; ask user add root:lost; ask auth enable',
-          "until e2d status | grep 'lacks valid credentials'; do sleep 1; done",
+          poll("e2d status | grep 'lacks valid credentials'", 'lacks valid credentials'),
           'cd /var/lib; mkdir store; endpoint="--etcd-endpoints 10.0.0.5:2379"',
           whileBackingUp(
             'export ETCDCTL_USER=root:wrong\n' +
               'e2d backup $endpoint --state-dir denied --snapshot-backup-url file:///var/lib/store',
-            printMetrics('denied', '^e2d_etcd_access_denied.* 1$', '--state-dir denied'),
+            printMetrics('denied', '^e2d_etcd_access_denied.* 1$', '"accessDenied":true', 'denied'),
           ),
           'echo "<log>"; cat "$folder/backup.log"; echo "</log>"',
           reset,
@@ -542,7 +562,7 @@ describe.skipIf(partitionBlocker() !== null)(
           'lineage=$(e2d status --json | sed -n \'s/^ *"lineage": "\\(.*\\)",*/\\1/p\' | head -n 1)',
           'e2d_ordered() { node "$main" restore latest --yes --lineage "$lineage"; }',
           'e2d_ordered > "$folder/order.log" 2>&1 &',
-          'until e2d status --json | grep restoringFromSnapshot; do sleep 1; done',
+          poll('e2d status --json | grep restoringFromSnapshot', 'restoringFromSnapshot'),
           printed('docs/restore/README.md: Cancel a restore'),
           'e2d status --wait',
           'echo "etcd-version: 3.4" >> /etc/e2d.yaml',
@@ -560,7 +580,10 @@ describe.skipIf(partitionBlocker() !== null)(
           'ip address flush dev lan; ip address add 10.0.1.4/24 dev lan',
           'sed -i "s/10[.]0[.]0[.]/10.0.1./g" /etc/e2d.yaml',
           'systemctl start e2d',
-          'until e2d status | grep "expect this member at its old address"; do sleep 1; done',
+          poll(
+            'e2d status | grep "expect this member at its old address"',
+            'member at its old address',
+          ),
           printed('docs/runbooks/all-addresses-changed.md: All addresses changed')
             .replaceAll('10.0.0.1', '10.0.0.4')
             .replace('eth0', 'lan'),
@@ -585,9 +608,13 @@ describe.skipIf(partitionBlocker() !== null)(
           printed('docs/migration/observe.md: Start the observer'),
           printed('docs/migration/observe.md: Several clusters on one machine'),
           'observed="--config /etc/e2d-observe.yaml"',
-          `for of in "" -events; do
-           until e2d status --json --config /etc/e2d-observe$of.yaml | grep standing.voting; do sleep 1; done
-         done`,
+          ...['e2d-observe', 'e2d-observe-events'].map((name) =>
+            poll(
+              `e2d status --json --config /etc/${name}.yaml | grep standing.voting`,
+              'standing.voting',
+              `/var/lib/${name}`,
+            ),
+          ),
           'e2d status $observed || true',
           printed('docs/migration/observe.md: Compare decisions'),
           printed('docs/migration/observe.md: Remove the observer'),
@@ -694,10 +721,13 @@ describe.skipIf(partitionBlocker() !== null)(
          cp pki$host/ca-client.crt pki$host/ca.crt; cat etcd-ca.crt >> pki$host/ca.crt
          sed "/^\\(name\\|host\\):/s/[.]4$/.$host/; s|/var/lib/etcd-cke|/var/lib/cke$host|
            s|/etc/etcd/pki|/var/lib/pki$host|" /etc/e2d.yaml > $host.yaml
-         there $host run --config /var/lib/$host.yaml 2> "$folder/$host.log" &
-         until e2d status --verbose | grep "10.0.0.$host  *alive"; do sleep 1; done
-         e2d status --wait
-       done`,
+         there $host run --config /var/lib/$host.yaml 2> "$folder/$host.log" &`,
+        poll(
+          'e2d status --verbose | grep "10.0.0.$host  *alive"',
+          `"name":"10.0.0.'$host'"[^}]*"liveness":"alive"`,
+          '/var/lib/etcd-cke/e2d',
+        ),
+        'e2d status --wait; done',
         'e2d snapshot save',
         printed('docs/migration/cke.md: Commands and backups'),
         printed('docs/migration/etcd-manager.md: Use etcd-manager-ctl commands'),
