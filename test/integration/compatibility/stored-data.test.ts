@@ -173,8 +173,10 @@ describe.each(releases)('the backup store of %s', (release) => {
     if (release === '1e7bd644') {
       await machine.start('--health-check-timeout', '3s', '--snapshot-keep-daily', '3d');
       expect(machine.node.log).toContain('--snapshot-keep-daily is 3 d, which is inconsistent');
-    } else if (releasesSince030.includes(release)) await machine.start();
-    else await machine.startAndApproveRestore(listed.entries[0].id, node.lineage);
+    } else if (releasesSince030.includes(release)) {
+      // The node waits this long for the old member before it restores.
+      await machine.start('--health-check-timeout', '6s');
+    } else await machine.startAndApproveRestore(listed.entries[0].id, node.lineage);
     expect(await machine.keys()).toEqual(latestKeys);
   });
 });
