@@ -12,6 +12,8 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 const quotaBytes = 16 * 1024 * 1024;
 const quota = (bytes: number) => `--etcd-extra-args=--quota-backend-bytes=${bytes}`;
+/** Each snapshot copies and hashes the full database, and only one test waits for such a copy. */
+const fewerSnapshots = ['--snapshot-interval', '6s'];
 
 /** The tests run in order on one cluster. */
 describe('three nodes whose database is full of live data', () => {
@@ -21,7 +23,8 @@ describe('three nodes whose database is full of live data', () => {
 
   beforeAll(async () => {
     store = fileTestStore();
-    cluster = new TestCluster({ size: 3, flags: [...store.shelf.flags, quota(quotaBytes)] });
+    const flags = [...store.shelf.flags, ...fewerSnapshots, quota(quotaBytes)];
+    cluster = new TestCluster({ size: 3, flags });
     await cluster.startHealthy();
     history = await prepareRollbackHistory(cluster, store.shelf);
   });
