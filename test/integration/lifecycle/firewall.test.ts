@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, test } from 'vitest';
+import { afterAll, beforeAll, onTestFinished, test } from 'vitest';
 import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import { expectNoMembershipChange } from '../../support/cluster-assertions.ts';
 import { IsolatedNetwork } from '../../support/isolated-network.ts';
@@ -11,46 +11,31 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 const timeoutMs = 3_000;
 
+/** The tests run in order on one cluster. */
 let directory: string;
 let network: IsolatedNetwork;
 let cluster: TestCluster;
 
-beforeEach(async () => {
+beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'e2d-firewall-'));
   network = await IsolatedNetwork.create({ size: 4, directory });
   const flags = ['--health-check-timeout', `${timeoutMs}ms`, stableLeader];
   cluster = new TestCluster({ size: 3, flags, places: network.places.slice(0, 3) });
+  for (const node of cluster.nodes) {
+    // The rule for local delivery has the highest priority by default, so it must be moved down.
+    ipRule(node, 'add', 'priority', '100', 'lookup', 'local');
+    ipRule(node, 'del', 'priority', '0');
+  }
+  await cluster.startHealthy();
 });
 
-afterEach(async () => {
+afterAll(async () => {
   await cluster.destroy();
   network.destroy();
   rmSync(directory, { recursive: true, force: true });
 });
 
-test('S11: a voter is not removed if its client and gossip ports are blocked but its peer port is open', async () => {
-  const before = await cluster.startHealthy();
-  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-  const recorder = cluster.recorder();
-  const leader = await cluster.leader();
-  const firewalled = await cluster.follower();
-  closePorts(firewalled, 2379, 7980);
-  // e2d considers a removal only if a spare node is waiting.
-  const [place] = network.places.slice(3);
-  if (place !== undefined) cluster.addNode({ place }).start();
-  // No client writes, so the Raft log is idle. Only the removal's own lock write can show that the
-  // member still follows.
-  await waitUntil(() => eventsOf(leader).includes('still follows the leader'), {
-    what: 'the removal is refused',
-    withinMs: 40_000,
-    explain: () => cluster.explain(),
-  });
-  await recorder.hasLooked();
-  expectNoMembershipChange(before, recorder);
-});
-
 test('a lost disk is replaced while the leader’s client port is blocked', async () => {
-  await cluster.startHealthy();
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   const firewalled = await cluster.leader();
   const lost = await cluster.follower();
@@ -61,21 +46,45 @@ test('a lost disk is replaced while the leader’s client port is blocked', asyn
   await lost.isInState(/standing\.voting/, 60_000);
 });
 
-/** Drops all incoming TCP and UDP packets for these ports of a node. */
-function closePorts({ host }: TestNode, ...ports: readonly number[]): void {
-  const place = network.places.find((one) => one.host === host);
-  const [command = '', ...prefix] = place?.commandPrefix ?? [];
-  const rule = (...args: readonly string[]) =>
-    execFileSync(command, [...prefix, 'ip', 'rule', ...args]);
-  // The rule for local delivery has the highest priority by default, so it must be moved down.
-  rule('add', 'priority', '100', 'lookup', 'local');
-  rule('del', 'priority', '0');
+test('S11: a voter is not removed if its client and gossip ports are blocked but its peer port is open', async () => {
+  const before = await cluster.isHealthy();
+  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
+  const recorder = cluster.recorder();
+  const leader = await cluster.leader();
+  // The first follower was just replaced, and may still hold the membership lock.
+  const firewalled = cluster.nodes.findLast((node) => node !== leader)!;
+  const refusals = () => eventsOf(leader).split('still follows the leader').length - 1;
+  const earlierRefusals = refusals();
+  closePorts(firewalled, 2379, 7980);
+  // e2d considers a removal only if a spare node is waiting.
+  const [place] = network.places.slice(3);
+  if (place !== undefined) cluster.addNode({ place }).start();
+  // No client writes, so the Raft log is idle. Only the removal's own lock write can show that the
+  // member still follows.
+  await waitUntil(() => refusals() > earlierRefusals, {
+    what: 'the removal is refused',
+    withinMs: 40_000,
+    explain: () => cluster.explain(),
+  });
+  await recorder.hasLooked();
+  expectNoMembershipChange(before, recorder);
+});
+
+/** Drops all incoming TCP and UDP packets for these ports of a node, until the test ends. */
+function closePorts(node: TestNode, ...ports: readonly number[]): void {
   for (const port of ports) {
     for (const protocol of ['tcp', 'udp']) {
       const packets = ['iif', 'eth0', 'ipproto', protocol, 'dport', String(port)];
-      rule('add', 'priority', '1', ...packets, 'blackhole');
+      ipRule(node, 'add', 'priority', '1', ...packets, 'blackhole');
+      onTestFinished(() => ipRule(node, 'del', 'priority', '1'));
     }
   }
+}
+
+function ipRule({ host }: TestNode, ...args: readonly string[]): void {
+  const place = network.places.find((one) => one.host === host);
+  const [command = '', ...prefix] = place?.commandPrefix ?? [];
+  execFileSync(command, [...prefix, 'ip', 'rule', ...args]);
 }
 
 function eventsOf({ eventsDir }: TestNode): string {
