@@ -83,7 +83,7 @@ test('S8: a member whose data disappears while e2d runs does not bootstrap again
   expect(wiped.etcdPids).toEqual([]);
   intact.start();
   await expectNothingLost(cluster, witnesses);
-  await witnesses.writer.stop();
+  await Promise.all([witnesses.writer.stop(), witnesses.recorder.stop()]);
 });
 
 test('S5: if all data disappears while e2d runs, the newest snapshot is restored', async () => {
