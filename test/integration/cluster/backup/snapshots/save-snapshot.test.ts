@@ -35,12 +35,14 @@ const valueCount = 96;
 let cluster: EtcdCluster;
 let endpoint: EtcdEndpoint;
 let directory: string;
+let etcdctlStatus: Awaited<ReturnType<typeof statusOf>>;
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'e2d-taking-'));
   cluster = await startEtcdCluster(1);
   endpoint = createEtcdEndpoint(cluster.member(0).clientUrl);
   await fill(cluster.member(0).clientUrl);
+  etcdctlStatus = await statusOf(await savedByEtcdctl('theirs.db'));
 });
 
 afterAll(async () => {
@@ -107,22 +109,57 @@ async function objectsOf(store: OpenStore) {
   return (await store.objects.list('', { signal })).map(({ key }) => key);
 }
 
-describe('a snapshot of a real etcd', () => {
-  const key = new SnapshotKey(randomBytes(32));
-  let etcdctlStatus: Awaited<ReturnType<typeof statusOf>>;
-
-  beforeAll(async () => {
-    etcdctlStatus = await statusOf(await savedByEtcdctl('stored.theirs'));
+describe('a snapshot in a file', () => {
+  test('equals what etcdctl saves, and replaces the previous file', async () => {
+    const path = join(directory, 'local.db');
+    await writeFile(path, 'the one before');
+    const saved = await saveToFile({
+      source: snapshotSourceOf(endpoint),
+      path,
+      compression: 'none',
+      signal,
+    });
+    expect(await statusOf(path)).toEqual(etcdctlStatus);
+    expect(saved).toMatchObject({ path, revision: valueCount + 1 });
+    expect((await readFile(path)).length).toBe(saved.sizeBytes);
   });
 
-  test.each([
-    ['as it is', { compression: 'none', key: null }],
-    ['encrypted', { compression: 'none', key }],
-    ['compressed', { compression: 'gzip', key: null }],
-  ] as const)('equals what etcdctl saves: %s', async (how, form) => {
+  test('can be compressed', async () => {
+    const path = join(directory, 'local.db.gz');
+    await saveToFile({ source: snapshotSourceOf(endpoint), path, compression: 'gzip', signal });
+    const unzipped = join(directory, 'unzipped.db');
+    await writeFile(unzipped, gunzipSync(await readFile(path)));
+    expect(await statusOf(unzipped)).toMatchObject({ revision: valueCount + 1 });
+  });
+
+  test.each(['streaming', 'checking'] as const)(
+    'leaves the previous file unchanged if it is aborted while %s',
+    async (at) => {
+      const outputDir = await mkdtemp(join(directory, 'file-'));
+      const path = join(outputDir, 'local.db');
+      await writeFile(path, 'the one before');
+      const controller = new AbortController();
+      const saving = saveToFile({
+        source: snapshotSourceOf(endpoint),
+        path,
+        compression: 'none',
+        signal: controller.signal,
+        onProgress: ({ phase }) => phase === at && controller.abort(new Error('stopped')),
+      });
+      await expect(saving).rejects.toThrow('stopped');
+      expect(await readdir(outputDir)).toEqual(['local.db']);
+      expect(await readFile(path, 'utf8')).toBe('the one before');
+    },
+  );
+});
+
+describe('a snapshot of a real etcd', () => {
+  const key = new SnapshotKey(randomBytes(32));
+
+  async function saveAndCompare(form: Pick<SaveSnapshotOptions, 'compression' | 'key'>) {
     const store = await emptyStore();
     const record = await saveSnapshot(optionsFor(store, { ...form }));
-    const to = join(directory, `${how}.db`);
+    const to = join(directory, `${record.id}.db`);
     const unpacked = await unpackSnapshot(
       await store.objects.read(`${record.id}/etcd.backup.gz`, { signal }),
       { to, keys: form.key === null ? [] : [form.key], signal },
@@ -134,11 +171,18 @@ describe('a snapshot of a real etcd', () => {
     const digests = await digestsOfFile(to, { from: revision, signal });
     const proof = proofOfSnapshot(record, 'key' in form && form.key ? [form.key] : []);
     expect(proof).toEqual({ first: revision, digests: digests.at(revision) });
+    return { store, record };
+  }
+
+  test.each([
+    ['encrypted', { compression: 'none', key }],
+    ['compressed', { compression: 'gzip', key: null }],
+  ] as const)('equals what etcdctl saves: %s', async (_, form) => {
+    await saveAndCompare(form);
   });
 
-  test('appears in the catalogue with its record', async () => {
-    const store = await emptyStore();
-    const record = await saveSnapshot(optionsFor(store));
+  test('equals what etcdctl saves, and appears in the catalogue with its record', async () => {
+    const { store, record } = await saveAndCompare({ compression: 'none', key: null });
     const { entries, problems, unfinished } = await new Catalogue(store).list({ signal });
     expect(entries).toMatchObject([{ kind: 'e2d', id: record.id, record, proof: null }]);
     expect({ problems, unfinished }).toEqual({ problems: [], unfinished: [] });
@@ -233,69 +277,19 @@ describe('an unfinished snapshot', () => {
     expect(await objectsOf(store)).toEqual([]);
   });
 
+  // This test comes last, because it kills the etcd that all tests share.
   test('leaves nothing behind when etcd is killed midway', async () => {
     const store = await emptyStore();
-    const victimCluster = await startEtcdCluster(1);
-    const member = victimCluster.member(0);
-    await fill(member.clientUrl);
-    const victimEndpoint = createEtcdEndpoint(member.clientUrl);
     let killed: Promise<void> | undefined;
     const saving = saveSnapshot(
       optionsFor(store, {
-        source: snapshotSourceOf(victimEndpoint),
         onProgress: ({ phase }) => {
-          if (phase === 'streaming') killed ??= member.kill();
+          if (phase === 'streaming') killed ??= cluster.member(0).kill();
         },
       }),
     );
     await expect(saving).rejects.toMatchObject({ name: 'EtcdError', code: 'unavailable' });
     await killed;
-    victimEndpoint.close();
-    await victimCluster.stop();
     expect(await objectsOf(store)).toEqual([]);
   });
-});
-
-describe('a snapshot in a file', () => {
-  test('equals what etcdctl saves, and replaces the previous file', async () => {
-    const path = join(directory, 'local.db');
-    await writeFile(path, 'the one before');
-    const saved = await saveToFile({
-      source: snapshotSourceOf(endpoint),
-      path,
-      compression: 'none',
-      signal,
-    });
-    expect(await statusOf(path)).toEqual(await statusOf(await savedByEtcdctl('local.theirs')));
-    expect(saved).toMatchObject({ path, revision: valueCount + 1 });
-    expect((await readFile(path)).length).toBe(saved.sizeBytes);
-  });
-
-  test('can be compressed', async () => {
-    const path = join(directory, 'local.db.gz');
-    await saveToFile({ source: snapshotSourceOf(endpoint), path, compression: 'gzip', signal });
-    const unzipped = join(directory, 'unzipped.db');
-    await writeFile(unzipped, gunzipSync(await readFile(path)));
-    expect(await statusOf(unzipped)).toMatchObject({ revision: valueCount + 1 });
-  });
-
-  test.each(['streaming', 'checking'] as const)(
-    'leaves the previous file unchanged if it is aborted while %s',
-    async (at) => {
-      const outputDir = await mkdtemp(join(directory, 'file-'));
-      const path = join(outputDir, 'local.db');
-      await writeFile(path, 'the one before');
-      const controller = new AbortController();
-      const saving = saveToFile({
-        source: snapshotSourceOf(endpoint),
-        path,
-        compression: 'none',
-        signal: controller.signal,
-        onProgress: ({ phase }) => phase === at && controller.abort(new Error('stopped')),
-      });
-      await expect(saving).rejects.toThrow('stopped');
-      expect(await readdir(outputDir)).toEqual(['local.db']);
-      expect(await readFile(path, 'utf8')).toBe('the one before');
-    },
-  );
 });
