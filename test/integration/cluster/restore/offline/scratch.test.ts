@@ -52,8 +52,8 @@ async function waitForExit(pid: number): Promise<void> {
 }
 
 describe('a scratch etcd', () => {
-  test('opens no TCP socket', async () => {
-    const { etcdPid } = await startOwner('stay');
+  test('opens no TCP socket, and stops when its owner is killed', async () => {
+    const { owner, ended, etcdPid } = await startOwner('stay');
     const descriptors = await readdir(`/proc/${etcdPid}/fd`);
     const links = await Promise.all(
       descriptors.map((fd) => readlink(`/proc/${etcdPid}/fd/${fd}`).catch(() => '')),
@@ -66,17 +66,14 @@ describe('a scratch etcd', () => {
         .filter((line) => inodes.has(line.trim().split(/\s+/)[9] ?? '')),
     );
     expect(tcpSockets).toEqual([]);
-  });
 
-  test('stops when its owner exits', async () => {
-    const { ended, etcdPid } = await startOwner('exit');
+    owner.kill('SIGKILL');
     await ended;
     await waitForExit(etcdPid);
   });
 
-  test('stops when its owner is killed', async () => {
-    const { owner, ended, etcdPid } = await startOwner('stay');
-    owner.kill('SIGKILL');
+  test('stops when its owner exits', async () => {
+    const { ended, etcdPid } = await startOwner('exit');
     await ended;
     await waitForExit(etcdPid);
   });
