@@ -15,10 +15,10 @@ import {
   changeAt,
   enableAuthentication,
   liveHistory,
-  methods,
   putOf,
   touchKeysTwice,
 } from './live-history.ts';
+import { asPreRelease } from './pre-release.ts';
 
 const { signal } = new AbortController();
 
@@ -54,23 +54,28 @@ async function expectExported(file: string, version: string, revision: number): 
   expect(await keysOf(output)).toEqual(await keysOf(file));
 }
 
-test.each(versions.flatMap((version) => methods.map((method) => [version, method] as const)))(
-  'a replay on etcd %s through the %s has the hash of the live etcd',
-  async (version, method) => {
+test.each(versions)(
+  'a replay on etcd %s through the API or the WAL has the hash of the live etcd',
+  async (version) => {
     const binaries = await useVersion(version);
     expect(binaries.version).toBe(version);
     const before = (history: RandomHistory) => history.steps(50);
     const options = { seed: 7, binaries, before, shortestTtl: 600 };
-    const { history, hashLike, replay, file } = await liveHistory(method, options);
+    const { history, hashLike, replay, file, directory } = await liveHistory('WAL', options);
     await history.steps(100);
     await history.call('kv/put', { key: base64('large'), value: base64('x'.repeat(1_500_000)) });
     await touchKeysTwice(history);
     const last = await history.note();
     await history.close();
-    const replayOptions = { batchBytes: 1_000_000 };
-    for (const hash of history.hashes) expect(await hashLike(hash, replayOptions)).toEqual(hash);
-    expect(await replay([...history.changes, largeAt(last + 1)])).toBe(last + 1);
-    if (method === 'WAL') await expectExported(file, version, last + 1);
+    const byMethod = { API: await asPreRelease(binaries, directory), WAL: binaries };
+    const withLarge = [...history.changes, largeAt(last + 1)];
+    for (const [method, binaries] of Object.entries(byMethod)) {
+      for (const hash of history.hashes) {
+        expect(await hashLike(hash, { binaries, batchBytes: 1_000_000 }), method).toEqual(hash);
+      }
+      expect(await replay(withLarge, { binaries }), method).toBe(last + 1);
+    }
+    await expectExported(file, version, last + 1);
   },
 );
 
