@@ -151,6 +151,22 @@ test('a lease for each write costs concurrent queries, and its end costs none', 
   expect(queries.mostOpen).toBeGreaterThan(16);
 });
 
+test('the change log continues after etcd is killed and restarted', async () => {
+  const node = await etcd.node();
+  await etcd.put('/g', 'before');
+  await etcd.stored();
+  await etcd.cluster.member(0).kill();
+  // Other members could accept writes meanwhile, so the node must report that it is stuck.
+  await waitFor('it is stuck', () => !!node.updates.at(-1)?.isStuck);
+  etcd.cluster.member(0).restart();
+  await waitUntilEtcdHealthy(etcd.cluster.member(0));
+  await etcd.put('/g', 'after');
+  await expectCompleteLog();
+  expect(node.updates.at(-1)?.ended).toBeUndefined();
+  node.stop();
+});
+
+// Every later test that reads the whole change log has to read these keys too.
 test('stores large values, and the deletion of 100,000 keys at once', async () => {
   const serializableRead = vi.fn(etcd.endpoint.serializableRead);
   const node = await etcd.node({ endpoint: { ...etcd.endpoint, serializableRead } });
@@ -169,21 +185,6 @@ test('stores large values, and the deletion of 100,000 keys at once', async () =
   const stored = await expectCompleteLog();
   expect(stored.at(-1)?.events).toHaveLength(100_000);
   expect(serializableRead.mock.calls.length, 'reads for 1,000 transactions').toBeLessThan(500);
-  node.stop();
-});
-
-test('the change log continues after etcd is killed and restarted', async () => {
-  const node = await etcd.node();
-  await etcd.put('/g', 'before');
-  await etcd.stored();
-  await etcd.cluster.member(0).kill();
-  // Other members could accept writes meanwhile, so the node must report that it is stuck.
-  await waitFor('it is stuck', () => !!node.updates.at(-1)?.isStuck);
-  etcd.cluster.member(0).restart();
-  await waitUntilEtcdHealthy(etcd.cluster.member(0));
-  await etcd.put('/g', 'after');
-  await expectCompleteLog();
-  expect(node.updates.at(-1)?.ended).toBeUndefined();
   node.stop();
 });
 
