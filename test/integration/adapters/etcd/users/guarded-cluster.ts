@@ -22,6 +22,7 @@ export class AuthCluster {
   readonly cluster: TestCluster;
   readonly #credentials = new Map<string, { readonly certificate: Buffer; readonly key: Buffer }>();
   readonly #opened: EtcdEndpoint[] = [];
+  readonly #polled = new Map<TestNode, EtcdEndpoint>();
 
   constructor(more: readonly string[] = []) {
     this.cluster = new TestCluster({
@@ -52,6 +53,13 @@ export class AuthCluster {
     return endpoint;
   }
 
+  /** Reuses one connection as root. A call on it can fail just after etcd has restarted. */
+  async forPolling(node: TestNode): Promise<EtcdEndpoint> {
+    const endpoint = this.#polled.get(node) ?? (await this.as('root', node));
+    this.#polled.set(node, endpoint);
+    return endpoint;
+  }
+
   /** The flags with which a command reaches the etcd of a node. */
   ownFlags({ host }: TestNode): readonly string[] {
     return ['--host', host, '-n', '3', ...this.tls.flagsFor(host)];
@@ -62,7 +70,7 @@ export class AuthCluster {
     const { nodes } = this.cluster;
     const ids = await waitUntil(
       async () => {
-        const lists = nodes.map(async (node) => (await this.as('root', node)).memberList());
+        const lists = nodes.map(async (node) => (await this.forPolling(node)).memberList());
         const [list, ...others] = (await Promise.all(lists)).map(({ members }) => members);
         const hasThreeVoters = (members: typeof list) =>
           members?.length === 3 && members.every(({ learner, name }) => !learner && name !== '');
@@ -80,7 +88,7 @@ export class AuthCluster {
     if (first === undefined) throw new Error('the cluster has no node');
     await waitUntil(
       async () => {
-        const { members } = await (await this.as('root', first)).memberList();
+        const { members } = await (await this.forPolling(first)).memberList();
         const { e2d } = await callE2dJson('etcd', 'auth', 'status', ...this.ownFlags(first));
         const reported = (e2d as { readonly memberId: string }[]).map(({ memberId }) => memberId);
         return members.every(({ id }) => reported.includes(id));

@@ -25,7 +25,7 @@ test('S23: a cluster with authentication and TLS is downgraded and upgraded agai
     const result = await runE2d('cluster', 'set', ...args);
     expect(result, result.stderr).toMatchObject({ code: 0 });
     const allRunVersion = async () => {
-      const statuses = nodes.map(async (node) => (await authCluster.as('root', node)).status());
+      const statuses = nodes.map(async (node) => (await authCluster.forPolling(node)).status());
       return (await Promise.all(statuses)).every((status) => status.version === version);
     };
     await waitUntil(allRunVersion, {
