@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { renameSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { createEndpointPool } from '../../../../src/adapters/etcd/client/endpoint-pool.ts';
@@ -9,7 +10,7 @@ import { identityOf } from '../../../support/recovery.ts';
 import { fileTestStore } from '../../../support/shelf.ts';
 import { presumeLost } from '../../../support/snapshot-library.ts';
 import { runE2d, type TestNode } from '../../../support/test-node.ts';
-import { fillAndSnapshot, newLineage } from '../../../support/total-loss.ts';
+import { fillAndSnapshot, newLineage, waitForMarkers } from '../../../support/total-loss.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 
 /** Removes all disks of a cluster, waits for the automatic restore, and writes one more key. */
@@ -34,7 +35,8 @@ async function restoreWithoutDisks(size = 3) {
 async function reattachOldDisk(node: TestNode): Promise<void> {
   await node.killBoth();
   await node.loseDisk();
-  renameSync(`${node.dataDir}.former`, node.dataDir);
+  // A copy lets the same disk return twice.
+  execFileSync('cp', ['-a', `${node.dataDir}.former`, node.dataDir]);
 }
 
 /** Returns the lineages that an operator discarded in favour of this node's cluster. */
@@ -63,8 +65,7 @@ async function waitForOperatorPrompt(node: TestNode, rule: string, pattern: RegE
   );
 }
 
-test('S15: members whose old disks return one at a time join the restored cluster', async () => {
-  const { cluster, lineage } = await restoreWithoutDisks();
+async function expectOldDisksJoinOneByOne(cluster: TestCluster, lineage: string): Promise<void> {
   for (const node of cluster.nodes.slice(0, 2)) {
     await reattachOldDisk(node);
     node.start();
@@ -74,12 +75,19 @@ test('S15: members whose old disks return one at a time join the restored cluste
     expect(await clientPairs(endpoint)).toContainEqual(['/app/since', 'the restore']);
   }
   expect(await newLineage(cluster, null)).toBe(lineage);
-});
+  for (const node of cluster.nodes) {
+    await node.isSettled();
+    await node.hasRecorded('the restored lineage', ({ reach }) => reach?.lineage === lineage);
+  }
+}
 
-test('S2, S15: two old disks do not form a quorum, and "e2d recover" restores the later lineage', async () => {
+test('S2, S15: old disks join one at a time, but two at once need "e2d recover"', async () => {
   const { cluster, lineage, shelf, directory } = await restoreWithoutDisks();
+  await expectOldDisksJoinOneByOne(cluster, lineage);
+
   const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
-  await shelf.hasSnapshot(await fill(first.gateway, 5, 'since'), { cluster });
+  const revision = await fill(first.gateway, 5, 'since');
+  await waitForMarkers(cluster, await shelf.hasSnapshot(revision, { cluster }));
   await third.killBoth();
   for (const node of [first, second]) await reattachOldDisk(node);
   // An election after the first kill can cause one more snapshot.
