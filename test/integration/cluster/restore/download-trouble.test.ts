@@ -63,54 +63,56 @@ describe('a restore from S3 onto empty disks succeeds when', () => {
     await expect.poll(waitingFor).toMatchObject({ rule: 'S1' });
   }
 
-  const startupFaults: readonly { readonly what: string; readonly fault: Fault }[] = [
-    { what: 'refuses (403)', fault: { status: 403 } },
-    { what: 'has no such bucket (404)', fault: { status: 404, code: 'NoSuchBucket' } },
-    { what: 'fails (500)', fault: { status: 500 } },
-    { what: 'is busy (503)', fault: { status: 503 } },
-    { what: 'hangs', fault: { delayMs: 120_000 } },
-  ];
+  /** Starts a node while every request has this fault, checks that it waits, and ends the fault. */
+  async function startDuring(fault: Fault, downloadFault?: Fault) {
+    const prepared = await prepare(1);
+    const { server, cluster } = prepared;
+    // Only the first matching fault applies, so the second one begins when the first one ends.
+    const removeFault = server.faults.add(fault);
+    if (downloadFault) server.faults.add({ ...snapshotDownload, ...downloadFault });
+    cluster.start();
+    const node = cluster.node(0);
+    await node.isInState(/deciding/);
+    await staysTrue(() => expectEmpty(cluster), { forMs: 3_000 });
+    await expectWaitingForStore(node);
+    removeFault();
+    return prepared;
+  }
 
-  test.each(startupFaults)(
-    'the backup store $what at startup and then recovers',
-    async ({ fault }) => {
-      const { server, cluster, comesBack } = await prepare(1);
-      const removeFault = server.faults.add(fault);
-      cluster.start();
-      const node = cluster.node(0);
-      await node.isInState(/deciding/);
-      await staysTrue(() => expectEmpty(cluster), { forMs: 3_000 });
-      await expectWaitingForStore(node);
-      removeFault();
+  test('the backup store hangs at startup and then recovers', async () => {
+    const { comesBack } = await startDuring({ delayMs: 120_000 });
+    await comesBack();
+  });
+
+  // The AWS SDK has one retry budget for all requests, so only one fault of each pair may use it.
+  test.each<[string, string, Fault, Fault]>([
+    ['refuses (403)', 'fails in mid-download', { status: 403 }, { times: 8, status: 500 }],
+    [
+      'has no such bucket (404)',
+      'resets the connection',
+      { status: 404, code: 'NoSuchBucket' },
+      { times: 12, cutDownloadAfterBytes: 5_000 },
+    ],
+    ['fails (500)', 'ends too early', { status: 500 }, { times: 12, endDownloadAfterBytes: 5_000 }],
+    ['is busy (503)', 'gives too little', { status: 503 }, { times: 2, truncateToBytes: 5_000 }],
+  ])(
+    'the backup store %s at startup, and then %s a few times',
+    async (_first, _then, fault, downloadFault) => {
+      const { server, cluster, comesBack } = await startDuring(fault, downloadFault);
+      const dataKey = `${library.newer.snapshot.id}/etcd.backup.gz`;
+      const downloads = () =>
+        server.requests.filter(
+          ({ key, operation }) => operation === 'GetObject' && key.endsWith(dataKey),
+        );
+      await waitUntil(() => downloads().length > 0, {
+        what: 'the node downloads',
+        withinMs: 45_000,
+        explain: () => cluster.explain(),
+      });
       await comesBack();
+      expect(downloads().length, 'it was asked again').toBeGreaterThan(1);
     },
   );
-
-  const downloadFaults: readonly { readonly what: string; readonly fault: Fault }[] = [
-    {
-      what: 'resets the connection',
-      fault: { ...snapshotDownload, times: 12, cutDownloadAfterBytes: 5_000 },
-    },
-    {
-      what: 'ends too early',
-      fault: { ...snapshotDownload, times: 12, endDownloadAfterBytes: 5_000 },
-    },
-    { what: 'gives too little', fault: { ...snapshotDownload, times: 2, truncateToBytes: 5_000 } },
-    { what: 'fails in mid-download', fault: { ...snapshotDownload, times: 8, status: 500 } },
-  ];
-
-  test.each(downloadFaults)('the backup store $what a few times', async ({ fault }) => {
-    const { server, cluster, comesBack } = await prepare(1);
-    server.faults.add(fault);
-    cluster.start();
-    await comesBack();
-    const downloads = server.requests.filter(({ key, operation }) => {
-      return (
-        operation === 'GetObject' && key.endsWith(`${library.newer.snapshot.id}/etcd.backup.gz`)
-      );
-    });
-    expect(downloads.length, 'it was asked again').toBeGreaterThan(1);
-  });
 
   test('the oldest snapshot’s record is unreadable, and three nodes keep taking snapshots', async () => {
     const { server, shelf, cluster, comesBack } = await prepare(3);
