@@ -168,46 +168,59 @@ describe('with empty disks and no snapshot that can be restored automatically', 
     expect(waiting?.command).toContain('e2d restore ID');
   });
 
-  test.each(Object.keys(damages) as Damage[])(
-    'the only snapshot is %s: e2d never starts an empty cluster',
-    async (damage) => {
-      const { directory, shelf } = copyOf(library, [library.newer]);
-      damages[damage](join(directory, library.newer.snapshot.id));
-      const before = await shelf.fingerprints();
-      const cluster = startCluster(shelf);
-      await cluster.node(0).isInState(/deciding|restoring/);
-      await expectStaysEmpty(cluster);
-      const { node, waitingFor } = await waitUntil(
-        async () => {
-          const report = await cluster.node(0).report();
-          return report.waitingFor?.sentence.includes(library.newer.snapshot.id) ? report : null;
-        },
-        {
-          what: 'status names the damaged snapshot',
-          withinMs: 10_000,
-          explain: () => cluster.explain(),
-        },
-      );
-      expect(node.state).toMatch(/deciding|restoring/);
-      expect(waitingFor?.sentence).toContain(library.newer.snapshot.id);
-      expect(await shelf.fingerprints()).toEqual(before);
-    },
-  );
+  /** Starts a node whose only snapshot is damaged, and checks that it waits. */
+  async function expectWaitingWithOnly(damage: Damage) {
+    const { directory, shelf } = copyOf(library, [library.newer]);
+    damages[damage](join(directory, library.newer.snapshot.id));
+    const before = await shelf.fingerprints();
+    const cluster = startCluster(shelf);
+    await cluster.node(0).isInState(/deciding|restoring/);
+    await expectStaysEmpty(cluster);
+    const { node, waitingFor } = await waitUntil(
+      async () => {
+        const report = await cluster.node(0).report();
+        return report.waitingFor?.sentence.includes(library.newer.snapshot.id) ? report : null;
+      },
+      {
+        what: 'status names the damaged snapshot',
+        withinMs: 10_000,
+        explain: () => cluster.explain(),
+      },
+    );
+    expect(node.state).toMatch(/deciding|restoring/);
+    expect(waitingFor?.sentence).toContain(library.newer.snapshot.id);
+    expect(await shelf.fingerprints()).toEqual(before);
+    return { directory, shelf, cluster };
+  }
 
   // A short file may still be being copied, and a newer etcd can open its own snapshot. Falling
   // back automatically would discard writes that are not known to be lost.
-  test.each(['truncated', 'empty', 'of a newer etcd'] as const)(
-    'S1: the newest is %s: e2d waits, and restores the one before it on request',
+  const uncertainDamages: readonly Damage[] = ['truncated', 'empty', 'of a newer etcd'];
+  const certainDamages = (Object.keys(damages) as Damage[]).filter(
+    (damage) => !uncertainDamages.includes(damage),
+  );
+
+  test.each(certainDamages)(
+    'the only snapshot is %s: e2d never starts an empty cluster',
     async (damage) => {
-      const { directory, shelf } = copyOf(library);
+      await expectWaitingWithOnly(damage);
+    },
+  );
+
+  test.each(uncertainDamages)(
+    'S1: the only or newest snapshot is %s: e2d waits, and restores the one before it on request',
+    async (damage) => {
+      const { directory, shelf, cluster } = await expectWaitingWithOnly(damage);
       const { id } = library.newer.snapshot;
-      damages[damage](join(directory, id));
-      const cluster = startCluster(shelf);
+      const older = library.older.snapshot.id;
+      renameSync(join(copyOf(library, [library.older]).directory, older), join(directory, older));
+      await expect
+        .poll(async () => (await cluster.node(0).report()).waitingFor?.sentence)
+        .toContain(`may be newer than ${older}`);
       await cluster.node(0).isInState(/awaitingOperator/);
       const waiting = await expectWaiting(cluster, 'S1');
       expect(waiting?.sentence).toContain(id);
       expect(waiting?.command).toContain('e2d restore');
-      const older = library.older.snapshot.id;
       const restored = await cluster
         .node(0)
         .run('restore', older, '--yes', '--lineage', library.lineage, ...longTimeoutFlags);
@@ -216,7 +229,7 @@ describe('with empty disks and no snapshot that can be restored automatically', 
     },
   );
 
-  test.each(['flipped', 'without its record'] as const)(
+  test.each(certainDamages)(
     'the newest is %s: the previous one is restored, and the log says why',
     async (damage) => {
       const { directory, shelf } = copyOf(library);
