@@ -2,6 +2,7 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../../support/cluster.ts';
+import { healthyView } from '../../../support/healthy-view.ts';
 import { e2dKeys } from '../../../support/keyspace.ts';
 import { killPoints } from '../../../support/samples.ts';
 import { makeSnapshotLibrary, type SnapshotLibrary } from '../../../support/snapshot-library.ts';
@@ -46,11 +47,7 @@ describe('a restore completes after e2d is killed and restarted', () => {
     const { cluster, shelf, fingerprints } = createCluster(size);
     cluster.start();
     for (const step of steps) {
-      const reached = await Promise.race([
-        firstNodeAt(cluster, step).then(() => true),
-        cluster.isHealthy().then(() => false),
-      ]);
-      if (!reached) break;
+      if (!(await reachesBeforeHealthy(cluster, step))) break;
       await Promise.all(cluster.nodes.map((node) => node.killE2d()));
       cluster.start();
     }
@@ -89,8 +86,30 @@ describe('a restore completes after e2d is killed and restarted', () => {
     throw new Error(`e2d was never killed before it was through with ${step}`);
   }
 
-  /** Returns the first node whose log shows that it entered the state. */
-  async function firstNodeAt(cluster: TestCluster, step: string): Promise<TestNode> {
+  /** The wait that loses the race must end too, or it would keep polling during later tests. */
+  async function reachesBeforeHealthy(cluster: TestCluster, step: string): Promise<boolean> {
+    let isOver = false;
+    const findNode = nodeFinderFor(cluster, step);
+    const options = waitOptionsFor(cluster, step);
+    try {
+      return await Promise.race([
+        waitUntil(() => isOver || findNode() !== undefined, options),
+        waitUntil(async () => isOver || (await healthyView(cluster.nodes)) !== null, {
+          what: 'the cluster is healthy',
+          withinMs: 45_000,
+        }).then(() => false),
+      ]);
+    } finally {
+      isOver = true;
+    }
+  }
+
+  function firstNodeAt(cluster: TestCluster, step: string): Promise<TestNode> {
+    return waitUntil(nodeFinderFor(cluster, step), waitOptionsFor(cluster, step));
+  }
+
+  /** Returns a probe for a node whose log shows that it has entered the state since this call. */
+  function nodeFinderFor(cluster: TestCluster, step: string): () => TestNode | undefined {
     const entered = new RegExp(`"to":"[^"]*${step.replaceAll('.', '\\.')}`);
     const from = new Map(cluster.nodes.map((node) => [node, node.log.length]));
     // Reading every log in full 500 times a second would take CPU from the nodes.
@@ -101,12 +120,16 @@ describe('a restore completes after e2d is killed and restarted', () => {
       return sizes.get(node) !== before;
     };
     const hasEntered = (node: TestNode) => entered.test(node.log.slice(from.get(node)));
-    return waitUntil(() => cluster.nodes.find((node) => hasGrown(node) && hasEntered(node)), {
+    return () => cluster.nodes.find((node) => hasGrown(node) && hasEntered(node));
+  }
+
+  function waitOptionsFor(cluster: TestCluster, step: string) {
+    return {
       what: `a node is at ${step}`,
       withinMs: 30_000,
       everyMs: 2,
       explain: () => cluster.explain(),
-    });
+    };
   }
 
   /**
