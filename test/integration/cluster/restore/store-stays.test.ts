@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../../support/cluster.ts';
 import { clientPairs, fill } from '../../../support/keyspace.ts';
 import { identityOf } from '../../../support/recovery.ts';
-import { fileTestStore, s3TestStore } from '../../../support/shelf.ts';
+import { s3TestStore } from '../../../support/shelf.ts';
 import { makeSnapshotLibrary } from '../../../support/snapshot-library.ts';
 import { expectSameKeys, expectUntouched, fillAndSnapshot } from '../../../support/total-loss.ts';
 
@@ -30,6 +30,7 @@ describe('a power loss with intact disks and an older snapshot in the backup sto
       expect(after.members).toEqual(before.members);
       expect(after.clusterId).toBe(before.clusterId);
       await writer.hasWritten(5);
+      await writer.stop();
       for (const { gateway } of cluster.nodes) await writer.assertAllAcknowledged(gateway);
       for (const node of cluster.nodes) {
         const states = node.log.match(/"to":"[^"]*/g) ?? [];
@@ -61,6 +62,8 @@ describe('a new cluster with its own data that uses the backup store of an old c
   test('writes and prunes only its own lineage', async () => {
     const library = await makeSnapshotLibrary();
     onTestFinished(library.remove);
+    // An empty directory is a valid backup store, so the old cluster bootstrapped.
+    expect(library.older.snapshot).toMatchObject({ parent: null, requiredSize: 1 });
     const { shelf, remove } = library.copy(undefined, minimalRetention);
     onTestFinished(remove);
     const old = await shelf.fingerprints();
@@ -106,15 +109,5 @@ describe('a new cluster with its own data that uses the backup store of an old c
     const { waitingFor } = await node.report();
     expect(waitingFor).toMatchObject({ rule: 'S6', command: expect.stringContaining('restore') });
     expect(node.etcdPids).toEqual([]);
-  });
-
-  test('an empty directory is a valid backup store, and the first cluster bootstraps', async () => {
-    const { shelf, remove } = fileTestStore();
-    onTestFinished(remove);
-    const cluster = new TestCluster({ size: 1, flags: shelf.flags });
-    onTestFinished(() => cluster.destroy());
-    await cluster.startHealthy();
-    const { snapshot } = await fillAndSnapshot(cluster, shelf);
-    expect(snapshot).toMatchObject({ parent: null, requiredSize: 1 });
   });
 });
