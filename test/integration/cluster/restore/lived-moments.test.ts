@@ -34,6 +34,7 @@ test('earlier points in time stay readable after a rollback, a lost disk and an 
     await waitUntil(async () => (await readLog()).includes(`  ${header.revision}  delete`), {
       what: `the deletion of ${key} is stored`,
       withinMs: 20_000,
+      everyMs: 500,
       explain: readLog,
     });
     return header.revision;
@@ -58,6 +59,7 @@ test('earlier points in time stay readable after a rollback, a lost disk and an 
   await waitUntil(async () => (await getValueAtTime()).exit === 0, {
     what: 'an idle record covers that time',
     withinMs: 30_000,
+    everyMs: 1_000,
     explain: async () => (await getValueAtTime()).err,
   });
   expect(await snapshotCommand('diff', String(deleted - 1), '0s')).toMatch(/^- \/app\/b$/m);
