@@ -51,6 +51,7 @@ class Store {
     await waitUntil(() => this.expectNoGap(from, to).then(() => true), {
       what: 'the change logs are joined',
       withinMs: deadlineMs,
+      everyMs: 2_000,
     });
   }
 
