@@ -28,6 +28,8 @@ interface Scenario {
 }
 
 const changeWithinMs = 10 * 60_000;
+/** For a long wait whose end does not time a fault. */
+const slowly = { everyMs: 1_500 };
 
 const versionChanges: readonly (readonly [string, VersionChange])[] = [
   ['up, and two disks are lost', { from: etcd34, by: [etcd35, etcd36, etcd37], mishap: loseDisks }],
@@ -79,7 +81,12 @@ async function nodesRunning(cluster: TestCluster, version: string): Promise<read
   return cluster.nodes.filter((_, index) => versions[index]?.version === version);
 }
 
-function waitForVersion(cluster: TestCluster, version: string, count: number) {
+function waitForVersion(
+  cluster: TestCluster,
+  version: string,
+  count: number,
+  pace?: typeof slowly,
+) {
   return waitUntil(
     async () => {
       const nodes = await nodesRunning(cluster, version);
@@ -88,6 +95,7 @@ function waitForVersion(cluster: TestCluster, version: string, count: number) {
     {
       what: `${count} members run etcd ${version}`,
       withinMs: changeWithinMs,
+      ...pace,
       explain: async () => `${await cluster.explain()}\n${await restartsOf(cluster)}`,
     },
   );
@@ -112,7 +120,7 @@ async function loseDisks({ cluster, walk: { by }, order }: Scenario): Promise<re
     await first.loseDisk();
     first.start();
   }
-  return waitForVersion(cluster, by.at(-1) ?? '', 3);
+  return waitForVersion(cluster, by.at(-1) ?? '', 3, slowly);
 }
 
 /** Kills the leader's e2d each time another member changes its version. */
@@ -148,7 +156,7 @@ async function keepNodeDown({
   const present = cluster.nodes.filter((node) => node !== absent);
   await cluster.isHealthy(present, 120_000);
   await order();
-  await waitForVersion(cluster, by.at(-1) ?? '', 3);
+  await waitForVersion(cluster, by.at(-1) ?? '', 3, slowly);
   absent.start();
   const isOnStandby = async () => (await absent.report()).decision?.reason.includes('on standby');
   await waitUntil(isOnStandby, {
@@ -157,7 +165,7 @@ async function keepNodeDown({
     explain: () => cluster.explain(),
   });
   await spare.killBoth();
-  await waitForVersion(cluster, by.at(-1) ?? '', 3);
+  await waitForVersion(cluster, by.at(-1) ?? '', 3, slowly);
   return cluster.nodes.filter((node) => node !== spare);
 }
 
@@ -168,7 +176,7 @@ async function failOnThirdNode({
   order,
 }: Scenario): Promise<readonly TestNode[]> {
   await order();
-  const changed = await waitForVersion(cluster, by.at(-1) ?? '', 2);
+  const changed = await waitForVersion(cluster, by.at(-1) ?? '', 2, slowly);
   const [last] = cluster.nodes.filter((node) => !changed.includes(node));
   const hasRefused = async () => {
     const { cluster: reported } = await last.report();
@@ -182,7 +190,7 @@ async function failOnThirdNode({
   await cluster.isHealthy();
   expect(await waitForVersion(cluster, from, 1)).toEqual([last]);
   await requestVersion(cluster, from);
-  return waitForVersion(cluster, from, 3);
+  return waitForVersion(cluster, from, 3, slowly);
 }
 
 /**
