@@ -69,7 +69,7 @@ test('S23: all nodes, also a replaced one, get the same bytes of a release that 
   const running = async (node: TestNode) =>
     (await node.gateway.status().catch(() => null))?.version;
   await expect
-    .poll(() => Promise.all(cluster.nodes.map(running)))
+    .poll(() => Promise.all(cluster.nodes.map(running)), { interval: 1_000 })
     .toEqual([version, version, version]);
   await expect.poll(async () => (await n1.report()).cluster.restarts).toBeUndefined();
 
