@@ -69,6 +69,7 @@ test('S25: a single node grows and shrinks to each requested size while a client
   await resizeTo(3, cluster.nodes.filter((node) => node !== leader).slice(0, 3));
   await resizeTo(1);
   await recorder.hasLooked();
+  await recorder.stop();
   expect(recorder.clusterIds.size).toBe(1);
   expect(recorder.mostLearners).toBe(1);
   const showResult = await runClusterCommand('show');
