@@ -100,6 +100,7 @@ test('S23: members are upgraded one at a time while a client writes', async () =
   let stdout = '';
   await waitUntil(
     async () => {
+      if ((await cluster.node(1).report()).cluster.restarts !== undefined) return false;
       ({ stdout } = await runE2d('cluster', 'history', '--data-dir', cluster.node(1).dataDir));
       return stdout.includes(`etcd ${nextVersion}; completed `);
     },
