@@ -87,6 +87,8 @@ const slow = {
   maxWorkers: maxSlots,
   sequence: { groupOrder: 2 },
   setupFiles: ['test/support/timer-slack.ts'],
+  // These processes live for one file, so early garbage collection gains nothing.
+  execArgv: ['--initial-old-space-size=256', '--no-memory-reducer', '--no-parallel-scavenge'],
 };
 const alone = { ...common, sequence: { groupOrder: 3 } };
 
@@ -141,7 +143,11 @@ export default defineConfig({
           include: faultTests,
           exclude: buildTests,
           env: { TEST_E2D_NODE: process.env['TEST_FAULTS_NODE'] ?? process.execPath },
-          globalSetup: [...withBrowser, 'test/support/prepare-etcd-versions.ts'],
+          globalSetup: [
+            ...withBrowser,
+            'test/support/prepare-etcd-versions.ts',
+            'test/support/prepare-code-cache.ts',
+          ],
         },
       },
       { test: { ...computing, name: 'faults-builds', include: buildTests, globalSetup: withEtcd } },
