@@ -345,7 +345,7 @@ export function childEnvironment(): NodeJS.ProcessEnv {
       !/^(E2D|ETCD|ETCDCTL|VITEST|NODE_OPTIONS|NODE_EXTRA_CA_CERTS)/.test(name),
   );
   // Ten etcds share two cores. With one thread each, they spend less time looking for work.
-  return { ...Object.fromEntries(inherited), GOMAXPROCS: '1', GOGC: '300' };
+  return { ...Object.fromEntries(inherited), GOMAXPROCS: '1' };
 }
 
 /** e2d also runs `etcd --version`, for example on the copy that it makes once etcd serves. */
