@@ -7,6 +7,7 @@ import type { EtcdBinaries } from '../../../../../src/adapters/etcd/binaries/etc
 import { parseEtcdVersion } from '../../../../../src/adapters/etcd/binaries/etcd-version.ts';
 import type { KeyspaceHash } from '../../../../../src/adapters/etcd/client/endpoint.ts';
 import { processesIn, signal } from '../../../../../src/tools/playground/processes.ts';
+import { EtcdGateway } from '../../../../support/etcd-gateway.ts';
 import { startEtcdCluster } from '../../../../support/etcd-launcher.ts';
 
 /** The etcd binaries that the tests use. */
@@ -68,9 +69,9 @@ export async function takeSnapshot({
   const snapshot = new Snapshot();
   try {
     const { clientUrl } = cluster.member(0);
-    for (let key = 0; key < keyCount; key += 1) {
-      etcdctl(clientUrl, ['put', `key-${key}`, 'v'.repeat(2_000)]);
-    }
+    const gateway = new EtcdGateway(new URL(clientUrl).host, 30_000);
+    for (let key = 0; key < keyCount; key += 1) await gateway.put(`key-${key}`, 'v'.repeat(2_000));
+    gateway.close();
     etcdctl(clientUrl, ['put', 'key-1', 'again']);
     const lease =
       leased.length === 0 ? '' : etcdctl(clientUrl, ['lease', 'grant', `${leaseSeconds}`]);
