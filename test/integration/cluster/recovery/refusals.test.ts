@@ -27,9 +27,11 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
   let history: RollbackHistory;
   let writer: ContinuousWriter;
   let etcdPids: readonly number[];
+  const emptyStores: string[] = [];
 
   beforeAll(async () => {
-    store = await s3TestStore();
+    // A client writes all the time, and only the setup waits for a scheduled snapshot.
+    store = await s3TestStore(['--snapshot-interval', '10s']);
     cluster = new TestCluster({
       size: 3,
       flags: [...store.shelf.flags, '--health-check-timeout', '120s'],
@@ -42,6 +44,7 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
   afterAll(async () => {
     await cluster.destroy();
     await store.server.close();
+    for (const directory of emptyStores) rmSync(directory, { recursive: true });
   });
 
   beforeEach(async () => {
@@ -130,7 +133,7 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
     'if a participant cannot fetch the snapshot and the coordinator is %s',
     async (how) => {
       const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
-      const empty = await restartWithEmptyStore(third, first);
+      await restartWithEmptyStore(third, first);
       const from = third.log.length;
       await requestRestoreWhenReady(first, rollbackRequestFor(history));
       await third.hasLogged(/stageSnapshot.*E2D_SNAPSHOT_UNKNOWN/, 30_000, from);
@@ -146,9 +149,7 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
       if (how === 'killed') await expectStillSupervised(second);
       first.start();
       await expectUnchanged(how === 'killed' ? etcdPids.slice(0, 1) : []);
-      await third.killE2d();
-      third.start();
-      rmSync(empty, { recursive: true });
+      // The third node keeps its empty store, because the next test restarts it anyway.
     },
   );
 
@@ -156,7 +157,7 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
     'if a participant cannot fetch the snapshot and the operator %s',
     async (how) => {
       const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
-      const empty = await restartWithEmptyStore(third, first);
+      await restartWithEmptyStore(third, first);
       const from = first.log.length;
       await requestRestoreWhenReady(first, rollbackRequestFor(history));
       if (how !== 'waits for it') {
@@ -187,18 +188,16 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
           withinMs: 10_000,
         });
       }
-      rmSync(empty, { recursive: true });
     },
   );
 
-  /** Restarts a node with an empty backup store, and returns that directory. */
-  async function restartWithEmptyStore(node: TestNode, other: TestNode): Promise<string> {
+  async function restartWithEmptyStore(node: TestNode, other: TestNode): Promise<void> {
     const empty = mkdtempSync(join(tmpdir(), 'e2d-empty-store-'));
+    emptyStores.push(empty);
     await node.killE2d();
     node.start('--snapshot-backup-url', `file://${empty}`);
     await node.isSettled();
     await waitForRunningPeers(other);
-    return empty;
   }
 
   /** Waits for gossip to catch up: a node refuses a restore while a peer appears to be down. */
