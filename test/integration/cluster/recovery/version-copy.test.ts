@@ -75,49 +75,63 @@ const killSteps = [
   ['having moved its data aside', /renamed .* to .*\.restored$/],
 ] as const;
 
-/**
- * After a completed copy the request cannot be repeated, so the last kill point needs another
- * cluster.
- */
-test.for([killSteps.slice(0, -1), killSteps.slice(-1)])(
-  'S2: clients keep writing and nothing is lost wherever the coordinating e2d is killed (%#)',
-  async (steps) => {
-    const killSwitch = new KillSwitch();
-    onTestFinished(() => killSwitch.remove());
-    const { cluster, lineage } = await runningCluster(killSwitch);
-    const writer = cluster.writer();
-    await writer.hasWritten(100);
-    const request = { kind: 'goBack', snapshotId: null, lineage, etcdVersion: to } as const;
-    const node = cluster.node(0);
-    const seesBothPeers = async () => {
-      const { peers } = await node.report();
-      return peers.filter(({ status }) => status === 'running').length === 2;
-    };
-    for (const [name, step] of steps) {
-      await waitUntil(seesBothPeers, {
-        what: `${node.name} sees both peers running`,
-        withinMs: 20_000,
-      });
-      killSwitch.arm(step);
-      await requestRestoreWhenReady(node, request).catch(ignoreLostConnection);
-      await waitUntilKilled(node, killSwitch);
-      // Before the commit, the other nodes must not need the killed one to come back.
-      const isCommitted = /committed|aside/.test(name);
-      if (isCommitted) node.start();
-      await writer.hasWritten(20, 90_000).catch(async (error) => {
-        throw new Error(`killed ${name}: ${error}\n${await cluster.explain()}`);
-      });
-      if (!isCommitted) node.start();
-      const isCopied = (await waitForOutcome(cluster, { lineage })) === 'gone back';
-      // The other nodes may have seen the commit, and then complete the copy.
-      if (name !== 'having committed') expect(isCopied, name).toBe(isCommitted);
-      await cluster.isHealthy();
-      const versions = await Promise.all(cluster.nodes.map(({ gateway }) => gateway.status()));
-      const version = isCopied ? to : from;
-      expect(versions.map((one) => one.version)).toEqual([version, version, version]);
-      for (const { gateway } of cluster.nodes) {
-        await writer.assertAllAcknowledged(gateway, { isCopied });
-      }
+async function killableCluster() {
+  const killSwitch = new KillSwitch();
+  onTestFinished(() => killSwitch.remove());
+  const { cluster, lineage } = await runningCluster(killSwitch);
+  const writer = cluster.writer();
+  await writer.hasWritten(100);
+  return { cluster, lineage, killSwitch, writer };
+}
+
+type KillableCluster = Awaited<ReturnType<typeof killableCluster>>;
+
+/** Requests the copy and kills its coordinator at a step. Returns whether the keys were copied. */
+async function copyWithKill(
+  { cluster, lineage, killSwitch, writer }: KillableCluster,
+  [name, step]: (typeof killSteps)[number],
+): Promise<boolean> {
+  const request = { kind: 'goBack', snapshotId: null, lineage, etcdVersion: to } as const;
+  const node = cluster.node(0);
+  const seesBothPeers = async () => {
+    const { peers } = await node.report();
+    return peers.filter(({ status }) => status === 'running').length === 2;
+  };
+  await waitUntil(seesBothPeers, {
+    what: `${node.name} sees both peers running`,
+    withinMs: 20_000,
+  });
+  killSwitch.arm(step);
+  await requestRestoreWhenReady(node, request).catch(ignoreLostConnection);
+  await waitUntilKilled(node, killSwitch);
+  // Before the commit, the other nodes must not need the killed one to come back.
+  const isCommitted = /committed|aside/.test(name);
+  if (isCommitted) node.start();
+  await writer.hasWritten(20, 90_000).catch(async (error) => {
+    throw new Error(`killed ${name}: ${error}\n${await cluster.explain()}`);
+  });
+  if (!isCommitted) node.start();
+  const isCopied = (await waitForOutcome(cluster, { lineage })) === 'gone back';
+  // The other nodes may have seen the commit, and then complete the copy.
+  if (name !== 'having committed') expect(isCopied, name).toBe(isCommitted);
+  await cluster.isHealthy();
+  const versions = await Promise.all(cluster.nodes.map(({ gateway }) => gateway.status()));
+  const version = isCopied ? to : from;
+  expect(versions.map((one) => one.version)).toEqual([version, version, version]);
+  for (const { gateway } of cluster.nodes) {
+    await writer.assertAllAcknowledged(gateway, { isCopied });
+  }
+  return isCopied;
+}
+
+test('S2: clients keep writing and nothing is lost wherever the coordinating e2d is killed', async () => {
+  let fixture: KillableCluster | null = null;
+  for (const step of killSteps) {
+    fixture ??= await killableCluster();
+    if (await copyWithKill(fixture, step)) {
+      // After a completed copy the request cannot be repeated, so a later step needs a new cluster.
+      await fixture.cluster.destroy();
+      fixture = null;
     }
-  },
-);
+  }
+});
