@@ -24,10 +24,18 @@ async function waitUntilSettled(cluster: TestCluster, nodes = cluster.nodes): Pr
   await Promise.all(nodes.map((node) => node.isSettled()));
 }
 
-describe('S28: the remedy that status prints ends the wait', () => {
-  test('for missing nodes, a member that left, the removal limit, and lost disks', async () => {
+describe('S28: in a cluster that allows no removals, the printed remedy ends the wait', () => {
+  // The first test ends with a new, healthy cluster, which the second one uses.
+  let cluster: TestCluster;
+
+  beforeAll(() => {
     const flags = ['--bootstrap-timeout', '1s', '--max-removals-per-hour', '0'];
-    const cluster = createCluster({ size: 3, flags });
+    cluster = new TestCluster({ size: 3, flags });
+  });
+
+  afterAll(() => cluster.destroy());
+
+  test('for missing nodes, a member that left, the removal limit, and lost disks', async () => {
     const [first, second, third] = cluster.nodes;
     first.start();
     expect(await awaitRemedies(first, 'deciding.overdue')).toMatchObject([
@@ -70,12 +78,10 @@ describe('S28: the remedy that status prints ends the wait', () => {
   });
 
   test('for a dead member that the removal limit keeps, and for a pause', async () => {
-    const cluster = createCluster({ size: 3, flags: ['--max-removals-per-hour', '0'] });
-    await cluster.startHealthy();
     await waitUntilSettled(cluster);
     const dead = await cluster.follower();
     await dead.killBoth();
-    const spare = cluster.addNode();
+    const spare = cluster.addNode({ flags: ['--bootstrap-timeout', '30m'] });
     spare.start('--max-removals-per-hour', '3');
     const nodes = cluster.nodes.filter((node) => node !== dead);
     // An election may change the leader before the removal is due.
@@ -108,7 +114,9 @@ describe('S28: the remedy that status prints ends the wait', () => {
     await runRemedy(spare, resume);
     await waitUntilSettled(cluster, nodes);
   });
+});
 
+describe('S28: the remedy that status prints ends the wait', () => {
   test('for rejected etcd flags, a full database, and the lost disk of a single node', async () => {
     const cluster = createCluster({ size: 1 });
     const node = cluster.node(0);
@@ -192,6 +200,10 @@ describe('S28: the remedy that status prints ends the wait', () => {
     await waitUntilSettled(cluster);
     const [isolated, ...majority] = cluster.nodes;
     network.cut(isolated.host);
+    await waitUntil(
+      async () => (await isolated.report()).waitingFor?.remedies?.some(({ args }) => args),
+      { what: 'the node names a command', withinMs: 90_000, explain: () => isolated.explain() },
+    );
     const recover = await waitUntil(
       async () => (await awaitRemedies(isolated, 'quorum.lost')).find(({ args }) => args),
       { what: 'status offers a recovery', withinMs: 90_000, explain: () => isolated.explain() },
