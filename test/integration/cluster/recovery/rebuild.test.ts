@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { signal } from '../../../../src/tools/playground/processes.ts';
 import { TestCluster } from '../../../support/cluster.ts';
 import { expectEqualData } from '../../../support/cluster-assertions.ts';
@@ -11,17 +11,17 @@ import {
   requestRestoreOn,
   waitForNewLineage,
 } from '../../../support/recovery.ts';
-import { fileTestStore } from '../../../support/shelf.ts';
+import { type FileTestStore, fileTestStore } from '../../../support/shelf.ts';
 import { runE2d, type TestNode } from '../../../support/test-node.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 
 async function healthyCluster(size: number, flags: readonly string[] = []) {
-  const { shelf, remove, directory } = fileTestStore();
+  const { shelf, remove } = fileTestStore();
   onTestFinished(remove);
   const cluster = new TestCluster({ size, flags: [...shelf.flags, ...flags] });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
-  return { cluster, shelf, directory, past: await prepareRollbackHistory(cluster, shelf) };
+  return { cluster, past: await prepareRollbackHistory(cluster, shelf) };
 }
 
 /** Destroys the lost machines, and waits until the others have noticed. */
@@ -61,53 +61,95 @@ async function waitForRebuild(node: TestNode, oldLineage: string): Promise<strin
   return lineage;
 }
 
-test('two of three nodes are lost permanently: "e2d recover" rebuilds from the third', async () => {
-  const { cluster, past, directory } = await healthyCluster(3);
-  const [first, survivor, third] = cluster.nodes as [TestNode, TestNode, TestNode];
-  const rebuild = { kind: 'rebuild', snapshotId: null, lineage: past.lineage } as const;
-  await expect(requestRestoreOn(survivor, rebuild)).rejects.toThrow(/the cluster has quorum/);
-  const writer = cluster.writer([survivor]);
-  await writer.hasWritten(100);
-  await losePermanently([first, third], [survivor]);
-  await writer.stop();
+describe('a cluster that loses its majority twice', () => {
+  let store: FileTestStore;
+  let cluster: TestCluster;
 
-  const targetFlags = [
-    '--data-dir',
-    survivor.dataDir,
-    '--snapshot-backup-url',
-    `file://${directory}`,
-  ];
-  const refused = await runE2d('recover', '--yes', '--lineage', 'another', ...targetFlags);
-  expect(refused.code).toBe(1);
-  expect(refused.stderr).toContain(past.lineage);
-  const { code, stdout, stderr } = await runE2d(
-    'recover',
-    '--yes',
-    '--lineage',
-    past.lineage,
-    ...targetFlags,
-  );
-  expect(code, stderr).toBe(0);
-  const lineage = await waitForRebuild(survivor, past.lineage);
-  expect(stdout).toContain(lineage);
-  expect(await writer.assertAllAcknowledged(survivor.gateway)).toBeGreaterThanOrEqual(100);
-  expect((await survivor.movedAside()).join()).toContain('restored');
-
-  first.start();
-  third.start();
-  await cluster.isHealthy();
-  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-  for (const node of cluster.nodes) {
-    await writer.assertAllAcknowledged(node.gateway);
-    expect(await appPairs(node.endpoint)).toContainEqual(['/app/later', 'too late']);
-    await expectIdentity(node, lineage);
-  }
-  expect((await e2dKeys(first.endpoint))['/_e2d/cluster']).toMatchObject({
-    lineage,
-    requiredSize: 3,
-    parent: { lineage: past.lineage },
+  beforeAll(async () => {
+    store = fileTestStore();
+    cluster = new TestCluster({ size: 3, flags: store.shelf.flags });
+    await cluster.startHealthy();
   });
-  await expectEqualData(cluster.nodes);
+
+  afterAll(async () => {
+    await cluster.destroy();
+    store.remove();
+  });
+
+  test('two of three nodes are lost permanently: "e2d recover" rebuilds from the third', async () => {
+    const past = await prepareRollbackHistory(cluster, store.shelf);
+    const [first, survivor, third] = cluster.nodes as [TestNode, TestNode, TestNode];
+    const rebuild = { kind: 'rebuild', snapshotId: null, lineage: past.lineage } as const;
+    await expect(requestRestoreOn(survivor, rebuild)).rejects.toThrow(/the cluster has quorum/);
+    const writer = cluster.writer([survivor]);
+    await writer.hasWritten(100);
+    await losePermanently([first, third], [survivor]);
+    await writer.stop();
+
+    const targetFlags = [
+      '--data-dir',
+      survivor.dataDir,
+      '--snapshot-backup-url',
+      `file://${store.directory}`,
+    ];
+    const refused = await runE2d('recover', '--yes', '--lineage', 'another', ...targetFlags);
+    expect(refused.code).toBe(1);
+    expect(refused.stderr).toContain(past.lineage);
+    const { code, stdout, stderr } = await runE2d(
+      'recover',
+      '--yes',
+      '--lineage',
+      past.lineage,
+      ...targetFlags,
+    );
+    expect(code, stderr).toBe(0);
+    const lineage = await waitForRebuild(survivor, past.lineage);
+    expect(stdout).toContain(lineage);
+    expect(await writer.assertAllAcknowledged(survivor.gateway)).toBeGreaterThanOrEqual(100);
+    expect((await survivor.movedAside()).join()).toContain('restored');
+
+    first.start();
+    third.start();
+    await cluster.isHealthy();
+    await Promise.all(cluster.nodes.map((node) => node.isSettled()));
+    for (const node of cluster.nodes) {
+      await writer.assertAllAcknowledged(node.gateway);
+      expect(await appPairs(node.endpoint)).toContainEqual(['/app/later', 'too late']);
+      await expectIdentity(node, lineage);
+    }
+    expect((await e2dKeys(first.endpoint))['/_e2d/cluster']).toMatchObject({
+      lineage,
+      requiredSize: 3,
+      parent: { lineage: past.lineage },
+    });
+    await expectEqualData(cluster.nodes);
+  });
+
+  test('S15: a survivor whose etcd hangs is not mistaken for one without data', async () => {
+    const past = await prepareRollbackHistory(cluster, store.shelf);
+    const [first, survivor, third] = cluster.nodes as [TestNode, TestNode, TestNode];
+    const writer = cluster.writer([survivor]);
+    await writer.hasWritten(100);
+    await losePermanently([first, third], [survivor]);
+    await writer.stop();
+    const { etcdPid } = survivor;
+    signal(etcdPid, 'SIGSTOP');
+    const targetFlags = [
+      '--data-dir',
+      survivor.dataDir,
+      '--snapshot-backup-url',
+      `file://${store.directory}`,
+    ];
+    const from = survivor.log.length;
+    const recovered = runE2d('recover', '--yes', '--lineage', past.lineage, ...targetFlags);
+    await survivor.hasLogged(/Received a request from a local user: recover/, 30_000, from);
+    signal(etcdPid, 'SIGCONT');
+    const { code, stdout, stderr } = await recovered;
+    expect(code, stdout + stderr).toBe(0);
+    expect(stdout).toMatch(/Recommended: data of \S+ \(this node\)/);
+    await waitForRebuild(survivor, past.lineage);
+    expect(await writer.assertAllAcknowledged(survivor.gateway)).toBeGreaterThanOrEqual(100);
+  });
 });
 
 test('three of five nodes are lost permanently: the other survivor joins the rebuilt cluster', async () => {
@@ -155,30 +197,4 @@ test('a rebuild from a stored snapshot works, but is refused while other nodes h
   });
   await waitForRebuild(survivor, past.lineage);
   expect(await appPairs(survivor.endpoint)).toEqual(past.pairs);
-});
-
-test('S15: a survivor whose etcd hangs is not mistaken for one without data', async () => {
-  const { cluster, past, directory } = await healthyCluster(3);
-  const [first, survivor, third] = cluster.nodes as [TestNode, TestNode, TestNode];
-  const writer = cluster.writer([survivor]);
-  await writer.hasWritten(100);
-  await losePermanently([first, third], [survivor]);
-  await writer.stop();
-  const { etcdPid } = survivor;
-  signal(etcdPid, 'SIGSTOP');
-  const targetFlags = [
-    '--data-dir',
-    survivor.dataDir,
-    '--snapshot-backup-url',
-    `file://${directory}`,
-  ];
-  const from = survivor.log.length;
-  const recovered = runE2d('recover', '--yes', '--lineage', past.lineage, ...targetFlags);
-  await survivor.hasLogged(/Received a request from a local user: recover/, 30_000, from);
-  signal(etcdPid, 'SIGCONT');
-  const { code, stdout, stderr } = await recovered;
-  expect(code, stdout + stderr).toBe(0);
-  expect(stdout).toMatch(/Recommended: data of \S+ \(this node\)/);
-  await waitForRebuild(survivor, past.lineage);
-  expect(await writer.assertAllAcknowledged(survivor.gateway)).toBeGreaterThanOrEqual(100);
 });
