@@ -1,6 +1,6 @@
 import { cp, realpath, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { StatusReport } from '../../../../machines/status-report.ts';
 import { readDatabaseEnd } from '../../../../src/adapters/etcd/data-dir/database-end.ts';
 import { TestCluster } from '../../../support/cluster.ts';
@@ -21,19 +21,20 @@ const loseWalDisk = (node: TestNode) => rm(walDirOf(node), { recursive: true });
 /** A cluster whose backup holds only what the test saves, so that it is known what may be lost. */
 class Scenario {
   readonly cluster: TestCluster;
-  readonly #shelf;
+  readonly #store = fileTestStore();
   #round = 0;
 
   constructor(size: number, { hasWalDisk = false } = {}) {
-    const { shelf, remove } = fileTestStore();
-    onTestFinished(remove);
-    this.#shelf = shelf;
     const manual = ['--snapshot-interval', '1h', '--backup-delay', 'off'];
-    const flags = [...shelf.flags, ...manual, '--health-check-timeout', '5m'];
+    const flags = [...this.#store.shelf.flags, ...manual, '--health-check-timeout', '5m'];
     this.cluster = new TestCluster({ size, flags });
-    onTestFinished(() => this.cluster.destroy());
     if (!hasWalDisk) this.cluster.start();
     else for (const node of this.cluster.nodes) node.start('--wal-dir', walDirOf(node));
+  }
+
+  async destroy(): Promise<void> {
+    await this.cluster.destroy();
+    this.#store.remove();
   }
 
   /** Writes keys, and returns all keys once every member has them in its database file. */
@@ -66,7 +67,7 @@ class Scenario {
       },
       { what: 'the cluster has a lineage', withinMs },
     );
-    await this.#shelf.hasSnapshot(0, { lineage, cluster: this.cluster });
+    await this.#store.shelf.hasSnapshot(0, { lineage, cluster: this.cluster });
   }
 
   async backUp(): Promise<void> {
@@ -137,51 +138,61 @@ async function confirm(node: TestNode, ...args: readonly string[]): Promise<stri
   return stdout;
 }
 
-test('a damaged database on one, two and all of three members', async () => {
-  const scenario = new Scenario(3);
-  const { nodes } = scenario.cluster;
-  let pairs = await scenario.write();
-  await scenario.damage(zeroLeafPages, nodes.slice(0, 1));
-  await scenario.expectHealthy(pairs);
-  expect(await scenario.cluster.node(0).movedAside()).toHaveLength(1);
+describe('one cluster of three', () => {
+  let scenario: Scenario;
 
-  pairs = await scenario.write();
-  await scenario.damage(zeroLeafPages, nodes.slice(0, 2));
-  const fromPeer = await scenario.followStatus(nodes.slice(0, 2));
-  expect(fromPeer).toContain('Recommended: data of n3 (this node)');
-  expect(fromPeer).toContain('The data on n1 and n2 is damaged.');
-  await scenario.expectHealthy(pairs);
+  beforeAll(() => {
+    scenario = new Scenario(3);
+  });
 
-  await scenario.backUp();
-  await scenario.write();
-  await scenario.damage(zeroLeafPages, nodes);
-  const fromBackup = await scenario.followStatus(nodes);
-  expect(fromBackup).toMatch(/Recommended: \d{4}-/);
-  await scenario.expectHealthy(pairs);
-  for (const node of nodes) expect((await node.movedAside()).join()).toMatch(/restored|superseded/);
-});
+  afterAll(() => scenario.destroy());
 
-test('a damaged WAL on one, two and all of three members loses nothing', async () => {
-  const scenario = new Scenario(3);
-  const { nodes } = scenario.cluster;
-  let pairs = await scenario.write();
-  await scenario.damage(flipWalByte, nodes.slice(0, 1));
-  await scenario.expectHealthy(pairs);
+  test('a damaged database on one, two and all of three members', async () => {
+    const { nodes } = scenario.cluster;
+    let pairs = await scenario.write();
+    await scenario.damage(zeroLeafPages, nodes.slice(0, 1));
+    await scenario.expectHealthy(pairs);
+    expect(await scenario.cluster.node(0).movedAside()).toHaveLength(1);
 
-  pairs = await scenario.write();
-  await scenario.damage(flipWalByte, nodes.slice(0, 2), nodes);
-  await scenario.followStatus(nodes.slice(0, 2));
-  await scenario.expectHealthy(pairs);
+    pairs = await scenario.write();
+    await scenario.damage(zeroLeafPages, nodes.slice(0, 2));
+    const fromPeer = await scenario.followStatus(nodes.slice(0, 2));
+    expect(fromPeer).toContain('Recommended: data of n3 (this node)');
+    expect(fromPeer).toContain('The data on n1 and n2 is damaged.');
+    await scenario.expectHealthy(pairs);
 
-  await scenario.backUp();
-  pairs = await scenario.write();
-  await scenario.damage(zeroWalPage, nodes);
-  expect(await scenario.followStatus(nodes)).toMatch(/Recommended: data of n\d \(this node\)/);
-  await scenario.expectHealthy(pairs);
+    await scenario.backUp();
+    await scenario.write();
+    await scenario.damage(zeroLeafPages, nodes);
+    const fromBackup = await scenario.followStatus(nodes);
+    expect(fromBackup).toMatch(/Recommended: \d{4}-/);
+    await scenario.expectHealthy(pairs);
+    for (const node of nodes)
+      expect((await node.movedAside()).join()).toMatch(/restored|superseded/);
+  });
+
+  test('a damaged WAL on one, two and all of three members loses nothing', async () => {
+    const { nodes } = scenario.cluster;
+    let pairs = await scenario.write();
+    await scenario.damage(flipWalByte, nodes.slice(0, 1));
+    await scenario.expectHealthy(pairs);
+
+    pairs = await scenario.write();
+    await scenario.damage(flipWalByte, nodes.slice(0, 2), nodes);
+    await scenario.followStatus(nodes.slice(0, 2));
+    await scenario.expectHealthy(pairs);
+
+    await scenario.backUp();
+    pairs = await scenario.write();
+    await scenario.damage(zeroWalPage, nodes);
+    expect(await scenario.followStatus(nodes)).toMatch(/Recommended: data of n\d \(this node\)/);
+    await scenario.expectHealthy(pairs);
+  });
 });
 
 test('a member that lost one of its two disks is replaced, or waits without quorum', async () => {
   const scenario = new Scenario(3, { hasWalDisk: true });
+  onTestFinished(() => scenario.destroy());
   const before = await scenario.write();
   const { cluster } = scenario;
   const [n1, n2, n3] = [cluster.node(0), cluster.node(1), cluster.node(2)];
@@ -212,6 +223,7 @@ test('a member that lost one of its two disks is replaced, or waits without quor
 
 test('a damaged database in a cluster of one is replaced by the backup', async () => {
   const scenario = new Scenario(1);
+  onTestFinished(() => scenario.destroy());
   const { nodes } = scenario.cluster;
   const node = scenario.cluster.node(0);
   const pairs = await scenario.write();
@@ -238,6 +250,7 @@ test('a damaged database in a cluster of one is replaced by the backup', async (
 
 test('a damaged WAL in a cluster of one is recovered from its database', async () => {
   const scenario = new Scenario(1);
+  onTestFinished(() => scenario.destroy());
   const { nodes } = scenario.cluster;
   for (const damage of [flipWalByte, zeroWalPage, zeroWalValue]) {
     // A snapshot that has all the writes would be preferred to the damaged disk.
