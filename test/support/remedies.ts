@@ -17,9 +17,10 @@ export async function awaitRemedies(
       const { node: own, waitingFor } = await node.report();
       if (!own.state.includes(state) || !messagePattern.test(waitingFor?.sentence ?? ''))
         return null;
+      const remedies = waitingFor?.remedies ?? [];
+      if (remedies.length === 0) return null;
       const { stdout } = await node.run('status');
       const printed = stdout.replaceAll(` --data-dir ${node.dataDir}`, '');
-      const remedies = waitingFor?.remedies ?? [];
       const isSingleCommand = remedies.length === 1 && remedies[0]?.kind === 'command';
       expect(printed).toContain('What to do: ');
       for (const { text, args } of remedies) {
@@ -27,7 +28,7 @@ export async function awaitRemedies(
         const quoted = text.replaceAll('`', '"');
         expect(printed).toContain(isSingleCommand ? `e2d ${args.join(' ')}` : quoted);
       }
-      return remedies.length > 0 && remedies;
+      return remedies;
     },
     {
       what: `${node.host} names a remedy in state ${state}`,
