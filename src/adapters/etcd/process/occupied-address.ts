@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import { createServer, isIPv4 } from 'node:net';
 import { hostPort } from '../../../base/config/address.ts';
 import { tcpListeners } from '../../../base/config/host-of.ts';
@@ -13,6 +13,7 @@ interface Listener {
 }
 
 const tcpListenState = '0A';
+const connectionRow = /\n *\d+: \S+ \S+ (?!0A)\w\w /;
 const wildcardIpv4 = '00000000';
 const wildcardIpv6 = '0'.repeat(32);
 
@@ -38,9 +39,28 @@ export async function occupiedAddress(
 
 async function readListeners(): Promise<readonly Listener[]> {
   const tables = await Promise.all(
-    ['tcp', 'tcp6'].map((table) => readFile(`/proc/net/${table}`, 'latin1').catch(() => '')),
+    ['tcp', 'tcp6'].map((table) => readListenerRows(`/proc/net/${table}`).catch(() => '')),
   );
   return tables.flatMap((table) => table.split('\n').slice(1).flatMap(listenerIn));
+}
+
+/**
+ * The kernel lists listeners first, so this stops at the first connection. A busy machine has
+ * thousands of those, and a waiting node checks every second.
+ */
+async function readListenerRows(path: string): Promise<string> {
+  const table = await open(path);
+  try {
+    const buffer = Buffer.allocUnsafe(4096);
+    for (let text = ''; ; ) {
+      const { bytesRead } = await table.read(buffer, 0, buffer.length);
+      const rows = buffer.toString('latin1', 0, bytesRead);
+      text += rows;
+      if (bytesRead === 0 || connectionRow.test(rows)) return text;
+    }
+  } finally {
+    await table.close();
+  }
 }
 
 /** `sl local_address rem_address st tx:rx tr:when retrnsmt uid timeout inode` */
