@@ -6,6 +6,7 @@ import {
   repeat,
   type SchedulerLike,
   switchMap,
+  tap,
   timer,
 } from 'rxjs';
 import type {
@@ -107,7 +108,7 @@ export async function surveyCluster(
   if (mayBelongToOtherCluster(cluster, seeker, unreachableClusters))
     return { kind: 'silent', candidate: clusterId };
   const { statuses } = await queryMembers(cluster, endpoints, callOptions);
-  return { kind: 'answers', clusterId, members, answering: Object.keys(statuses), record };
+  return { kind: 'answers', clusterId, members, answering: Object.keys(statuses).sort(), record };
 }
 
 /** Summarizes a cluster for the report that several were found. */
@@ -169,7 +170,7 @@ async function queryCluster(
 
 export interface ClusterProbeOptions {
   readonly targets$: Observable<readonly ClusterProbeTarget[]>;
-  /** The time from the end of a probe to the start of the next. */
+  /** The shortest time from the end of a probe to the start of the next. */
   readonly pauseMs: number;
   readonly scheduler: SchedulerLike;
   /**
@@ -178,14 +179,30 @@ export interface ClusterProbeOptions {
   readonly survey$: (targets: readonly ClusterProbeTarget[]) => Observable<ClusterAnswer>;
 }
 
-/** Probes repeatedly, and restarts immediately when the targets change. */
+/** A standby node waits for months, and each probe costs every member three requests. */
+const steadyPauseMs = 500;
+const steadyAfterRepeats = 12;
+
+/**
+ * Probes repeatedly, and less often while the answer stays the same. Restarts immediately when the
+ * targets change.
+ */
 export function probeClusters$(options: ClusterProbeOptions): Observable<ClusterAnswer> {
   const { targets$, pauseMs, scheduler, survey$ } = options;
   return targets$.pipe(
     distinctUntilChanged(areSame),
-    switchMap((targets) =>
-      survey$(targets).pipe(repeat({ delay: () => timer(pauseMs, scheduler) })),
-    ),
+    switchMap((targets) => {
+      let last: ClusterAnswer | null = null;
+      let repeats = 0;
+      const nextPauseMs = () => Math.max(pauseMs, repeats < steadyAfterRepeats ? 0 : steadyPauseMs);
+      return survey$(targets).pipe(
+        tap((answer) => {
+          repeats = isDeepStrictEqual(answer, last) ? repeats + 1 : 0;
+          last = answer;
+        }),
+        repeat({ delay: () => timer(nextPauseMs(), scheduler) }),
+      );
+    }),
   );
 }
 

@@ -1,3 +1,4 @@
+import { defer, of, take } from 'rxjs';
 import { type RunHelpers, TestScheduler } from 'rxjs/testing';
 import { describe, expect, test } from 'vitest';
 import type { ClusterAnswer } from '../../../../../machines/facts.ts';
@@ -41,6 +42,22 @@ describe('repeated surveys', () => {
       });
       expectObservable(answers$, '^-------------!').toBe('--a----a----a-', { a: silent });
     });
+  });
+
+  test('slow down while the answer stays the same, and speed up when it changes', () => {
+    const times: number[] = [];
+    marbles((_, scheduler) => {
+      const answer = () => (times.length < 15 ? silent : { ...silent, candidate: 'c1' });
+      probeClusters$({
+        targets$: of(at('http://a:1')),
+        pauseMs: 100,
+        survey$: () => defer(() => of(answer())),
+        scheduler,
+      })
+        .pipe(take(17))
+        .subscribe(() => times.push(scheduler.now()));
+    });
+    expect(times.slice(11)).toEqual([1_100, 1_200, 1_700, 2_200, 2_700, 2_800]);
   });
 
   test('restart immediately when the URLs change, and only then', () => {
