@@ -1,10 +1,10 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import { defineConfig } from 'vitest/config';
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { queuedPool } from './test/runner/queued-pool.ts';
 import { baseSlots, maxSlots } from './test/runner/slots.ts';
-import SlowestFirst from './test/runner/slowest-first.ts';
+import SlowestFirst, { isSlowest } from './test/runner/slowest-first.ts';
 import { type FileTime, timesReporter } from './test/runner/times.ts';
 import { bundledSimulation } from './test/support/bundled-simulation.ts';
 
@@ -87,7 +87,7 @@ const slow = {
   maxWorkers: maxSlots,
   sequence: { groupOrder: 2 },
   setupFiles: ['test/support/timer-slack.ts'],
-  // These processes live for one file, so early garbage collection gains nothing.
+  // These processes stay small, so early garbage collection gains nothing.
   execArgv: ['--initial-old-space-size=256', '--no-memory-reducer', '--no-parallel-scavenge'],
 };
 const alone = { ...common, sequence: { groupOrder: 3 } };
@@ -96,6 +96,32 @@ const sharedProcess = {
   isolate: false,
   setupFiles: ['test/support/restore-globals.ts', 'test/support/property-seed.ts'],
 };
+
+/**
+ * Loading the code takes much of a short file's time, so short files take turns in one process.
+ * Mocks and the cloud SDKs keep state in their modules, and would affect the next file.
+ */
+function splitByProcess(
+  test: NonNullable<TestProjectInlineConfiguration['test']>,
+  shortBytes = Infinity,
+) {
+  const files = testFilesIn('test/integration');
+  const short = files.filter(
+    (path) =>
+      statSync(join(import.meta.dirname, path)).size < shortBytes &&
+      !isSlowest(path) &&
+      !/adapters\/(discovery|object-stores)\//.test(path) &&
+      !containing('vi.mock(')(path),
+  );
+  const { exclude = [] } = test;
+  const shared = {
+    name: `${test.name}-short`,
+    exclude: [...exclude, ...files.filter((path) => !short.includes(path))],
+    isolate: false,
+    setupFiles: [...slow.setupFiles, 'test/support/restore-globals.ts'],
+  };
+  return [{ test: { ...test, exclude: [...exclude, ...short] } }, { test: { ...test, ...shared } }];
+}
 
 export default defineConfig({
   test: {
@@ -126,18 +152,16 @@ export default defineConfig({
         },
       },
       { test: { ...computing, name: 'simulation-spying', include: spyingTests } },
-      {
-        test: {
-          ...slow,
-          name: 'integration',
-          include: ['test/integration/**/*.test.ts'],
-          exclude: [...faultTests, pathsTest, floodTest],
-          globalSetup: withBrowser,
-          testTimeout: 300_000,
-        },
-      },
-      {
-        test: {
+      ...splitByProcess({
+        ...slow,
+        name: 'integration',
+        include: ['test/integration/**/*.test.ts'],
+        exclude: [...faultTests, pathsTest, floodTest],
+        globalSetup: withBrowser,
+        testTimeout: 300_000,
+      }),
+      ...splitByProcess(
+        {
           ...slow,
           name: 'faults',
           include: faultTests,
@@ -149,7 +173,8 @@ export default defineConfig({
             'test/support/prepare-code-cache.ts',
           ],
         },
-      },
+        7_000,
+      ),
       { test: { ...computing, name: 'faults-builds', include: buildTests, globalSetup: withEtcd } },
       { test: { ...alone, name: 'integration-alone', include: [floodTest], testTimeout: 300_000 } },
     ],

@@ -14,6 +14,11 @@ export function registerTlsEndpoint(endpoint: string, files: ClientFiles): void 
   filesByEndpoint.set(endpoint, files);
 }
 
+/** Another test file may use the same addresses without TLS. */
+export function forgetTlsEndpoints(): void {
+  filesByEndpoint.clear();
+}
+
 /** Returns null for a plain HTTP endpoint. */
 export function tlsFilesFor(endpoint: string): ClientFiles | null {
   return filesByEndpoint.get(endpoint) ?? null;

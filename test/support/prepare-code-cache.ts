@@ -18,7 +18,9 @@ const commands = [
  */
 export default async function prepareCodeCache(): Promise<void> {
   const runtime = process.env['TEST_FAULTS_NODE'];
-  if (runtime === undefined) return;
+  // Several projects of one run list this setup.
+  if (runtime === undefined || process.env['TEST_CODE_CACHE_READY'] !== undefined) return;
+  process.env['TEST_CODE_CACHE_READY'] = '1';
   const { server, shelf } = await s3TestStore();
   const cluster = new TestCluster({ size: 3, tls: {}, flags: shelf.flags });
   try {
