@@ -173,7 +173,7 @@ describe.skipIf(!hasCommit(latestReleaseCommit))('an upgrade from the latest rel
     const node = cluster.node(0);
     const store = new Store(cluster.directory);
     const client = cluster.writer(cluster.nodes, 100);
-    const backUpWith = async (program: Program) => {
+    const backUpWith = async (program: Program, continuesFrom?: number) => {
       await client.hasWritten(5);
       const flags = ['--etcd-endpoints', `http://${node.endpoint}`, ...store.flags, ...writerFlags];
       const backup = new BackupProcess(flags, {}, program);
@@ -182,13 +182,14 @@ describe.skipIf(!hasCommit(latestReleaseCommit))('an upgrade from the latest rel
       // A first snapshot may be newer than the previous write, but not than this one.
       const revision = await mark(node);
       await backup.hasStored(revision);
+      if (continuesFrom !== undefined) await store.hasNoGap(continuesFrom, revision);
       expect(await backup.end(), backup.log).toBe(0);
       return revision;
     };
 
     const first = await backUpWith(released);
     const whileStopped = await mark(node);
-    const last = await backUpWith(testedE2d);
+    const last = await backUpWith(testedE2d, first);
     await client.stop();
     const written = await node.gateway.list(prefix);
 
