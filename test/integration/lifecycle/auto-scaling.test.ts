@@ -161,5 +161,6 @@ test('a cluster lives its whole life with the role of the template', async () =>
   expect.soft(unused).toEqual(['s3:AbortMultipartUpload']);
   expect.soft(await runE2d('replay', third[2].node.eventsDir)).toMatchObject({ code: 0 });
   const lines = cluster.nodes.flatMap(({ log }) => log.split('\n'));
-  expect.soft(lines.filter((line) => /"level":"(error|fatal)"/.test(line))).toEqual([]);
+  const errors = lines.filter((line) => /"level":"(error|fatal)"/.test(line));
+  expect.soft(errors, errors.join('\n')).toEqual([]);
 });
