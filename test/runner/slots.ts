@@ -2,8 +2,11 @@ import { cpus } from 'node:os';
 
 /** This many files always run at once. */
 export const baseSlots = 3;
-/** Files that wait may all wake up together, and more clusters than this then miss heartbeats. */
-export const maxSlots = 7;
+/**
+ * Files that wait may all wake up together. More clusters than this then slow each other down, and
+ * their nodes poll for longer, which costs more CPU time in total.
+ */
+export const maxSlots = 5;
 
 /** A new file needs about this long to start its processes and show its load. */
 const settleMs = 1_500;
