@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { Etcd3 } from 'etcd3';
@@ -22,22 +22,40 @@ export function clientOf(url: string): Etcd3 {
 export const keyAt = (index: number) => Buffer.from(`/bench/${String(index).padStart(8, '0')}`);
 
 /** Returns a snapshot with incompressible values. It is created unless the directory has it. */
-export async function cachedSnapshot(
+export function cachedSnapshot(
   directory: string,
   keys: number,
   valueBytes: number,
 ): Promise<string> {
-  const file = join(directory, `${keys}-keys-of-${valueBytes}-bytes.db`);
+  return snapshotWith(join(directory, `${keys}-keys-of-${valueBytes}-bytes.db`), {
+    keys,
+    perRequest: Math.floor(megabyte / valueBytes),
+    flags: [largeQuota],
+    pairAt: (index) => ({ key: keyAt(index), value: randomBytes(valueBytes) }),
+  });
+}
+
+interface Filling {
+  readonly keys: number;
+  readonly perRequest: number;
+  readonly flags: readonly string[];
+  readonly pairAt: (index: number) => { key: Buffer; value: Buffer };
+}
+
+/** Fills a new etcd and saves its snapshot, unless the file exists. Returns the file. */
+export async function snapshotWith(
+  file: string,
+  { keys, perRequest, flags, pairAt }: Filling,
+): Promise<string> {
   if (existsSync(file)) return file;
-  await mkdir(directory, { recursive: true });
-  const perRequest = Math.floor(megabyte / valueBytes);
-  const cluster = await startEtcdCluster(1, [largeQuota, `--max-txn-ops=${perRequest}`]);
+  await mkdir(dirname(file), { recursive: true });
+  const cluster = await startEtcdCluster(1, [...flags, `--max-txn-ops=${perRequest}`]);
   const { clientUrl } = cluster.member(0);
   const client = clientOf(clientUrl);
   try {
     for (let first = 0; first < keys; first += perRequest) {
       const success = Array.from({ length: Math.min(perRequest, keys - first) }, (_, at) => ({
-        request_put: { key: keyAt(first + at), value: randomBytes(valueBytes) },
+        request_put: pairAt(first + at),
       }));
       await client.kv.txn({ success });
     }
