@@ -53,6 +53,19 @@ export const hashingGuards: readonly Guard[] = [
     },
   },
   {
+    id: 'S36-hashing-keeps-its-delay',
+    rule: 'S36',
+    guard: 'a failed probe of a large database does not bring the next comparison forward',
+    prevents: 'The nodes keep restarting each other’s comparisons, which pause writes.',
+    file: 'src/cluster/local-member/data-verdict.ts',
+    find: 'if (!mayBeHashing) [dueMs',
+    without: '[dueMs',
+    caughtBy: {
+      file: 'test/unit/cluster/local-member/data-verdict.test.ts',
+      test: 'the hashing of another node',
+    },
+  },
+  {
     id: 'S36-read-only-endpoint',
     rule: 'S36',
     guard: 'a read-only endpoint refuses to hash',

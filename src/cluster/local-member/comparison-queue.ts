@@ -43,8 +43,8 @@ export async function compareInTurn(
     if (areSame) await Promise.allSettled(others.map((request) => confirm(request, deps)));
     return compared;
   } finally {
-    // If this fails, the request expires.
-    await own.revokeLease(leaseId, bounds).catch(() => undefined);
+    // Also after an abort, or the other nodes would wait until the request expires.
+    await own.revokeLease(leaseId, { timeoutMs }).catch(() => undefined);
   }
 }
 

@@ -83,11 +83,16 @@ export function dataVerdicts(
     const { alarms, linearizable, databaseBytes } = probe;
     const busy = isComparing && databaseBytes !== undefined ? { isComparing } : {};
     const isDeferred = resources.hasYetToCompare === true && linearizable === 'ok';
+    const isDue = dueMs === null || clock.nowMs() >= dueMs;
     if (!alarms.includes('corrupt') && !isDeferred) {
-      // The hashing itself fails probes. Discarding its result for that would repeat it forever.
-      if (busy.isComparing && linearizable !== 'ok') return busy;
-      [verdict, dueMs, deferredChecks] = [null, null, 0];
-    } else if (dueMs === null || clock.nowMs() >= dueMs) {
+      // S36: any node's hashing fails probes. If that reset the delay, the nodes would never stop.
+      const mayBeHashing = databaseBytes !== undefined && linearizable !== 'ok';
+      if (!mayBeHashing) [dueMs, deferredChecks] = [null, 0];
+      // S24: after a longer outage, the members may have other data.
+      if (!mayBeHashing || isDue || isComparing) verdict = null;
+      return busy;
+    }
+    if (isDue) {
       dueMs = Number.POSITIVE_INFINITY;
       if (!isComparing) void compare(probe);
     }
@@ -102,8 +107,10 @@ async function runComparison(
   { databaseBytes, status, alarms }: OwnProbe,
   signal: AbortSignal,
 ): Promise<DataComparison | 'confirmed'> {
-  const compare = () => compareData(own.url, { endpoints, onHashing });
-  if (databaseBytes === undefined || alarms.length > 0 || !('memberId' in status)) return compare();
+  if (databaseBytes === undefined) return compareData(own.url, { endpoints, onHashing });
+  // S36: a long comparison must end with this etcd, because the next one starts its own.
+  const compare = () => compareData(own.url, { endpoints, onHashing, signal });
+  if (alarms.length > 0 || !('memberId' in status)) return compare();
   if (await host.dispute?.read()) return compare();
   const limitMs = 15_000 + 3 * loadingMs(databaseBytes);
   return compareInTurn({ own, memberId: status.memberId, clock, limitMs, signal }, compare);

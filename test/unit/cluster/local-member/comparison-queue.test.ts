@@ -25,7 +25,8 @@ function queue(hashes: readonly (number | null)[] = [7, 7, 7]) {
   let counter = 0;
   const own = scriptedEndpoint(clientUrlOf('a'), {
     grantLease: async () => String(++counter),
-    revokeLease: async (id) => {
+    revokeLease: async (id, options) => {
+      options?.signal?.throwIfAborted();
       for (const { key, leaseId } of keys.values()) if (leaseId === id) keys.delete(key);
     },
     transact: async ({ conditions, success: [operation] }) => {
@@ -92,4 +93,15 @@ test('a node that died in the queue delays the comparison only up to the limit',
   keys.set(key, { key, value: 'waiting', createRevision: '0', modRevision: '0' });
   await Promise.all([start('a'), vi.advanceTimersByTimeAsync(71_000)]);
   expect(steps).toEqual(['a', 'done']);
+});
+
+test('a node that stops leaves the queue', async () => {
+  const { keys, start } = queue();
+  const stop = new AbortController();
+  const ended = Promise.allSettled([start('a', stop)]);
+  await vi.advanceTimersByTimeAsync(100);
+  expect(keys.size).toBe(1);
+  stop.abort();
+  await ended;
+  expect(keys.size).toBe(0);
 });

@@ -7,6 +7,8 @@ import { scriptedEndpoint, scriptedPool } from '../../adapters/etcd/scripted-end
 import { runningEtcd } from '../../node/scripted-host.ts';
 
 const serving = { linearizable: 'ok', alarms: [] } as unknown as OwnProbe;
+const late = { code: 'deadline', message: 'no answer' };
+const stalled = { ...serving, status: late, linearizable: late, databaseBytes: 3e9 };
 
 /** A node that started without comparing its data. The members respond with these hashes. */
 function lateComparison(
@@ -15,6 +17,7 @@ function lateComparison(
   dispute = memoryDisputeStore(),
 ) {
   const members = Object.keys(hashes).map((name) => member(name));
+  const hashed: string[] = [];
   const endpoints = members.map(({ name }) =>
     scriptedEndpoint(clientUrlOf(name), {
       memberList: async () => ({ clusterId: 'c1', members }),
@@ -24,6 +27,7 @@ function lateComparison(
         return copies[name] ?? false;
       },
       hashKv: async () => {
+        hashed.push(name);
         const hash = hashes[name];
         if (hash == null) throw new Error('it is away');
         return { hash, compactRevision: 1, revision: 900 };
@@ -42,13 +46,13 @@ function lateComparison(
   };
   const stopped = new AbortController();
   const verdictAt = dataVerdicts(resources, stopped.signal);
-  const look = async (afterMs: number) => {
+  const look = async (afterMs: number, probe = serving) => {
     nowMs += afterMs;
-    verdictAt(serving);
+    verdictAt(probe);
     await new Promise((done) => setImmediate(done));
-    return { ...verdictAt(serving), goesOn: resources.hasYetToCompare };
+    return { ...verdictAt(probe), goesOn: resources.hasYetToCompare };
   };
-  return { look, hashes, recordCompared, dispute, verdictAt, stopped };
+  return { look, hashes, hashed, recordCompared, dispute, verdictAt, stopped };
 }
 
 test('S2: a late comparison finishes once a majority reports the same hash', async () => {
@@ -89,10 +93,7 @@ test('S2: a member that was sent the leader’s database does not confirm the le
 test('S36: a comparison counts although its hashing fails a probe', async () => {
   const { verdictAt, recordCompared } = lateComparison({ a: 7, b: 7, c: 7 });
   verdictAt(serving);
-  const linearizable = { code: 'deadline', message: 'no answer' };
-  expect(verdictAt({ ...serving, linearizable, databaseBytes: 3e9 })).toEqual({
-    isComparing: true,
-  });
+  expect(verdictAt(stalled)).toEqual({ isComparing: true });
   await new Promise((done) => setImmediate(done));
   expect(recordCompared).toHaveBeenCalledOnce();
 });
@@ -102,6 +103,29 @@ test('S2: a comparison does not count for the next etcd process', async () => {
   const looking = look(0);
   stopped.abort();
   expect(await looking).toEqual({ goesOn: true });
+});
+
+test('S36: the hashing of another node does not restart a finished comparison', async () => {
+  const { look, hashed } = lateComparison({ a: 7, b: 8, c: 9 });
+  await look(0);
+  await look(1_000, stalled);
+  expect((await look(1_000)).dataVerdict).toEqual({ kind: 'disputed' });
+  expect(hashed).toEqual(['a', 'b', 'c']);
+});
+
+test('S24: a verdict does not outlast a long outage', async () => {
+  const { look, verdictAt } = lateComparison({ a: 7, b: 8, c: 8 });
+  await look(0);
+  await look(60_000, stalled);
+  expect(verdictAt(serving)).toEqual({});
+});
+
+test('S36: no further member is hashed once the local etcd has stopped', async () => {
+  const { look, hashed, stopped } = lateComparison({ a: 7, b: 7, c: 7 });
+  const looking = look(0, { ...stalled, alarms: ['corrupt'] });
+  stopped.abort();
+  await looking;
+  expect(hashed).not.toContain('b');
 });
 
 function memoryDisputeStore(): DisputeStore {
