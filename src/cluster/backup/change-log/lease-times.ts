@@ -23,6 +23,8 @@ export class LeaseTimes {
   readonly #seen = new Set<LeaseId>();
   /** The queries for events that have not been written yet. */
   readonly #early = new Map<LeaseId, Promise<Answer>>();
+  /** Those of them that have failed, and have not been repeated. */
+  readonly #failed = new Set<LeaseId>();
   /** The leases that are still to be queried, the next one last. */
   #expected: LeaseId[] = [];
 
@@ -34,6 +36,7 @@ export class LeaseTimes {
   forget(): void {
     this.#seen.clear();
     this.#early.clear();
+    this.#failed.clear();
     this.#expected = [];
   }
 
@@ -61,8 +64,7 @@ export class LeaseTimes {
     const early = this.#early.get(id);
     this.#early.delete(id);
     let answer = early === undefined ? 'failed' : await early;
-    // One hiccup fails all concurrent queries, and must not cost that many TTLs.
-    if (answer === 'failed') answer = await this.#query(id, { signal });
+    if (answer === 'failed') answer = await this.#retry(id, signal);
     signal.throwIfAborted();
     // It is queried again with its next event.
     if (answer === 'failed') return null;
@@ -71,11 +73,28 @@ export class LeaseTimes {
     return answer;
   }
 
+  /**
+   * One hiccup fails all concurrent queries, and must not cost that many TTLs. The others are
+   * therefore repeated only when this one shows that etcd answers again.
+   */
+  async #retry(id: LeaseId, signal: AbortSignal): Promise<Answer> {
+    this.#failed.delete(id);
+    const answer = await this.#query(id, { signal });
+    if (answer === 'failed') return answer;
+    for (const other of this.#failed) {
+      if (this.#early.has(other)) this.#early.set(other, this.#query(other, { signal }));
+    }
+    this.#failed.clear();
+    return answer;
+  }
+
   #queryExpected(signal: AbortSignal): void {
     while (this.#early.size < maxEarlyQueries) {
       const id = this.#expected.pop();
       if (id === undefined) return;
-      this.#early.set(id, this.#query(id, { signal, timeoutMs: earlyTimeoutMs }));
+      const query = this.#query(id, { signal, timeoutMs: earlyTimeoutMs });
+      this.#early.set(id, query);
+      void query.then((answer) => answer === 'failed' && this.#failed.add(id));
     }
   }
 

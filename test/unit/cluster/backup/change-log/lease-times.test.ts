@@ -39,7 +39,15 @@ test('each lease is queried once, 64 in a round trip', async () => {
 });
 
 test('leases keep their TTLs if all open queries fail', async () => {
-  expect((await lookUp({ failedQueries: 64 })).leases).toEqual(realLeases);
+  const { leases, queries, roundTrips } = await lookUp({ failedQueries: 64 });
+  expect(leases).toEqual(realLeases);
+  expect(queries).toBe(640 + 64);
+  expect(roundTrips).toBeLessThanOrEqual(12);
+});
+
+test('a failed retry costs only its own TTL', async () => {
+  const { leases } = await lookUp({ failedQueries: 65 });
+  expect(leases.filter(({ grantedSeconds }) => grantedSeconds === null)).toHaveLength(1);
 });
 
 test('S30: a query that hangs twice leaves a stop time to store the write', async () => {
