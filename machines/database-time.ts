@@ -16,3 +16,8 @@ export function loadingMs(databaseBytes = 0): number {
 export function receivingMs(databaseBytes = 0): number {
   return 4 * loadingMs(databaseBytes);
 }
+
+/** For etcd to serve under a new version or supervisor. It may first rewrite the database. */
+export function serveTimeoutMs(databaseBytes = 0): number {
+  return 300_000 + loadingMs(databaseBytes);
+}

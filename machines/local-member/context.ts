@@ -15,7 +15,7 @@ interface Private {
   readonly failedChanges: number;
   /** The number of consecutive failures to record this node's identity. */
   readonly failedSettles: number;
-  /** From the latest probe, and kept while etcd restarts. */
+  /** From the disk at first, and then from the latest probe. It is kept while etcd restarts. */
   readonly databaseBytes: number | undefined;
 }
 

@@ -59,10 +59,12 @@ function clusterToJoin(
   };
 }
 
-/** Records what is known about an etcd that was already running when e2d started. */
+/** Records what is known at e2d's start about the database, and an etcd that already runs. */
 export function recordAdoptedSettings(_: MemberContext, prepared: Prepared): MemberUpdate {
   const { outdatedFlags = null, startedWith = noSettingsHash, fallback = null } = prepared;
-  return { outdatedFlags, startedWith, fallback, refusedSettings: fallback?.mark ?? null };
+  const { databaseBytes } = prepared;
+  const refusedSettings = fallback?.mark ?? null;
+  return { outdatedFlags, startedWith, fallback, refusedSettings, databaseBytes };
 }
 
 export function etcdIsAdopted({ adoptedPid }: MemberContext): boolean {

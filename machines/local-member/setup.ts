@@ -1,4 +1,4 @@
-import { loadingMs } from '../database-time.ts';
+import { serveTimeoutMs } from '../database-time.ts';
 import { changeIsDone, recordChange, refusalRetryMs } from '../membership/change-results.ts';
 import { gossipDelayMs } from '../node/settings.ts';
 import { backoffMs } from '../runtime/backoff.ts';
@@ -180,8 +180,7 @@ export const memberSetup = chartSetup({
     restartBackoff: restartBackoffMs,
     // At most a minute, so that etcd starts soon after an operator has fixed the cause.
     obstructionPause: (context) => backoffMs(context.failedStarts, [1_000, 60_000], context),
-    // A new version may have to rewrite the database before it serves.
-    trialDeadline: ({ databaseBytes }) => 300_000 + loadingMs(databaseBytes),
+    trialDeadline: ({ databaseBytes }) => serveTimeoutMs(databaseBytes),
     handOverDeadline: handOverDeadlineMs,
     hangTimeout: hangTimeoutMs,
     promotionRetry: (context) => backoffMs(context.failedChanges, [200, 5_000], context),

@@ -11,6 +11,8 @@ export interface Prepared {
   readonly data: OwnData;
   /** As in `HostCheck`. */
   readonly occupied?: string;
+  /** As in `OwnProbe`. */
+  readonly databaseBytes?: number;
   readonly adoptedPid: number | null;
   /** The peers found so far. Absent in event logs of earlier versions. */
   readonly peers?: readonly Peer[];

@@ -1,3 +1,4 @@
+import { roundDatabaseBytes } from '../../machines/database-time.ts';
 import type { OwnData } from '../../machines/disk-facts.ts';
 import type { Identity } from '../../machines/facts.ts';
 import {
@@ -79,11 +80,13 @@ async function readMachine(resources: NodeResources<Host>, signal: AbortSignal):
   const { data, occupied } = await host.inspectData();
   const { outdatedFlags, startedWith, fallback } = resources.etcd ?? {};
   const tlsListing = await host.readTlsListing();
+  const databaseBytes = roundDatabaseBytes(host.disk?.databaseBytes?.() ?? 0);
   return {
     identity,
     data:
       adoptedPid === null || data.kind === 'readable' ? data : { kind: 'readable', member: null },
     ...(occupied === undefined ? {} : { occupied }),
+    ...(databaseBytes > 0 && { databaseBytes }),
     adoptedPid,
     ...(outdatedFlags === undefined ? {} : { outdatedFlags }),
     ...(startedWith === undefined ? {} : { startedWith }),

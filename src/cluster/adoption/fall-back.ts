@@ -1,7 +1,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { open, readFile, rename, rm } from 'node:fs/promises';
+import { serveTimeoutMs } from '../../../machines/database-time.ts';
 import { minorOf } from '../../../machines/versions/version-conflicts.ts';
+import { databaseBytesIn } from '../../adapters/etcd/data-dir/database-size.ts';
 import { adoptEtcd } from '../../adapters/etcd/process/adopt.ts';
 import { readProcessLink } from '../../adapters/etcd/process/proc.ts';
 import { systemClock } from '../../base/clock/clock.ts';
@@ -18,7 +20,7 @@ import { readClusterFromData } from './find-etcd.ts';
 import { dropInPath, writeOptions } from './own-service.ts';
 import type { AdoptionPlan } from './plan.ts';
 import { killAndDisableE2d } from './release.ts';
-import { neverAborts, serveTimeoutMs } from './restart.ts';
+import { neverAborts } from './restart.ts';
 import { disabledManifestPath } from './supervisor.ts';
 import { propertyOf, systemctl } from './systemd.ts';
 
@@ -161,7 +163,7 @@ async function startDetached({ found, owner }: RestartingPlan, undo: Undo): Prom
 }
 
 async function waitForAnswers(plan: RestartingPlan, answers: readonly Answer[]): Promise<void> {
-  const limit = deadline(serveTimeoutMs);
+  const limit = deadline(serveTimeoutMs(await databaseBytesIn(plan.config.dataDir)));
   for (;;) {
     const missing = await missingAnswers(answers, { tls: plan.config.tls, signal: neverAborts });
     if (missing.length === 0) return;

@@ -22,9 +22,6 @@ export interface HandOverHost {
   readonly uninterrupted: (work: (waiting: AbortSignal) => Promise<void>) => Promise<void>;
 }
 
-/** How long to wait for etcd to serve again after its supervisor has changed. */
-export const serveTimeoutMs = 300_000;
-
 /** A signal that never aborts, for steps that must finish and have their own timeouts. */
 export const neverAborts = new AbortController().signal;
 

@@ -1,8 +1,10 @@
 import { chown, rename, stat } from 'node:fs/promises';
+import { serveTimeoutMs } from '../../../machines/database-time.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { createEndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
 import { localDialOverrides } from '../../adapters/etcd/client/local-dial-overrides.ts';
+import { databaseBytesIn } from '../../adapters/etcd/data-dir/database-size.ts';
 import { ensureDataDir } from '../../adapters/etcd/data-dir/ensure-data-dir.ts';
 import { pidOfEtcdOn } from '../../adapters/etcd/process/adopt.ts';
 import { EtcdLog } from '../../adapters/etcd/process/etcd-log.ts';
@@ -39,7 +41,7 @@ import { fallBack, readUndo } from './fall-back.ts';
 import { writeFirstRestart } from './first-restart.ts';
 import { setUpService, startCommand, writeOptions } from './own-service.ts';
 import type { AdoptionPlan } from './plan.ts';
-import { acquireRestartLock, type HandOverHost, neverAborts, serveTimeoutMs } from './restart.ts';
+import { acquireRestartLock, type HandOverHost, neverAborts } from './restart.ts';
 import { pathsIn } from './running-flags.ts';
 import { disabledManifestPath } from './supervisor.ts';
 import { propertyOf, systemctl } from './systemd.ts';
@@ -262,7 +264,7 @@ async function startAndWait(
 ): Promise<string | null> {
   await systemctl(['enable', unit], neverAborts);
   await systemctl([isOurs ? 'start' : 'restart', '--no-block', unit], neverAborts);
-  const untilMs = systemClock.nowMs() + serveTimeoutMs;
+  const untilMs = systemClock.nowMs() + serveTimeoutMs(await databaseBytesIn(config.dataDir));
   for (;;) {
     const report = await readStatus(config.stateDir);
     if (report?.quorum.state === 'held' && report.etcd.pid !== null) return null;

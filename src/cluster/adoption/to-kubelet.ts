@@ -1,5 +1,6 @@
 import { readFile, rename } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { serveTimeoutMs } from '../../../machines/database-time.ts';
 import { shellWords } from '../../../machines/shell-quote.ts';
 import { versionConflictOfMember } from '../../../machines/versions/version-conflicts.ts';
 import { systemClock } from '../../base/clock/clock.ts';
@@ -11,7 +12,6 @@ import {
   type HandOverHost,
   neverAborts,
   refuseWithoutMargin,
-  serveTimeoutMs,
 } from './restart.ts';
 import { disabledManifestPath } from './supervisor.ts';
 import { systemctl } from './systemd.ts';
@@ -98,11 +98,12 @@ export async function returnToKubelet(
 ): Promise<void> {
   const { own } = cluster;
   const probe = () => probeCluster(cluster, signal);
+  const { dbSizeBytes } = await own.status({ signal, timeoutMs: 5_000 });
   const lock = await acquireRestartLock({ own, name, probe }, signal);
   await uninterrupted(async (waiting) => {
     if (service !== null) await systemctl(['disable', '--now', service], neverAborts);
     await rename(disabledManifestPath(manifest), manifest);
-    const untilMs = systemClock.nowMs() + serveTimeoutMs;
+    const untilMs = systemClock.nowMs() + serveTimeoutMs(dbSizeBytes);
     const serves = () => own.status({ signal: waiting, timeoutMs: 1_000 }).catch(() => null);
     while ((await serves()) === null) {
       if (waiting.aborted || systemClock.nowMs() > untilMs) {

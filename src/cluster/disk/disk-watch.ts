@@ -2,6 +2,7 @@ import { realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { neededFreeBytes } from '../../../machines/defrag/disk-space.ts';
 import { mebibytes } from '../../../machines/mebibytes.ts';
+import { databaseBytesIn } from '../../adapters/etcd/data-dir/database-size.ts';
 import { databaseSyncer } from '../../adapters/etcd/data-dir/database-sync.ts';
 import { leftoverRemover } from '../../adapters/etcd/data-dir/defrag-leftovers.ts';
 import type { Clock } from '../../base/clock/clock.ts';
@@ -64,6 +65,8 @@ export class DiskWatch {
     };
     let checks = 0;
     const check = async () => {
+      // This comes first, because the first launch needs it.
+      this.#databaseBytes = await databaseBytesIn(this.#dataDir);
       await this.#hiddenData.check();
       await this.#syncDatabase?.();
       try {
@@ -74,8 +77,6 @@ export class DiskWatch {
         warnOnce(`Cannot remove the files of a failed defragmentation: ${textOf(error)}.`);
       }
       this.#freeBytes = await this.#measure();
-      const database = await stat(join(this.#dataDir, 'member', 'snap', 'db')).catch(() => null);
-      this.#databaseBytes = database?.size ?? 0;
       if (checks++ % checksPerWalCheck === 0) {
         this.#walWarning = await this.#checkWalDisk().catch(() => null);
       }

@@ -2,6 +2,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { RestoreDisk } from '../../../machines/preflight/restore.ts';
 import { readDataVersion } from '../../adapters/etcd/data-dir/data-version.ts';
+import { databaseBytesIn } from '../../adapters/etcd/data-dir/database-size.ts';
 import { freeBytesIn } from '../../base/preflight/free-space.ts';
 
 /** Reads what the preflight of a restore needs. The CLI may run on another machine. */
@@ -13,7 +14,7 @@ export async function readRestoreDisk(dataDir: string): Promise<RestoreDisk> {
   return {
     dataDir,
     freeBytes: freeBytes === null ? null : leftovers.reduce((sum, bytes) => sum + bytes, freeBytes),
-    databaseBytes: await sizeOf(join(dataDir, 'member', 'snap', 'db')),
+    databaseBytes: await databaseBytesIn(dataDir),
     dataVersion: await readDataVersion(dataDir),
   };
 }

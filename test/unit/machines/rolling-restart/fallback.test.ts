@@ -210,3 +210,13 @@ test('a restart gets 30 s more for each GB, before it is given up or blamed on t
     .done('launchEtcd', { pid: 8 });
   expect([run.delayOf('turnDeadline'), run.delayOf('trialDeadline')]).toEqual([180_000, 420_000]);
 });
+
+test('the first launch gets that time too, although etcd has not been probed', () => {
+  const facts = prepared({
+    identity: identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1', requiredSize: 1 }),
+    data: { kind: 'readable', member: null },
+    databaseBytes: 4e9,
+  });
+  const run = new ChartRun(alone).done('prepare', facts).done('launchEtcd', { pid: 8 });
+  expect(run.delayOf('trialDeadline')).toBe(420_000);
+});
