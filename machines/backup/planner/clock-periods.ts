@@ -73,7 +73,7 @@ export function isSteady(periods: readonly ClockPeriod[]): boolean {
 }
 
 /** Returns the positions of the times that are earlier than those just before them. */
-function stepsBackIn(timesMs: readonly number[]): readonly number[] {
+export function stepsBackIn(timesMs: readonly number[]): readonly number[] {
   const steps: number[] = [];
   let latestMs = -Infinity;
   for (const [index, atMs] of timesMs.entries()) {

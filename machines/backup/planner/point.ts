@@ -197,7 +197,7 @@ function whyUnknown(
   contents: StoreContents,
 ): string {
   if (isClockWrong || lowest > highest)
-    return 'the recorded times contradict each other, so a clock was wrong';
+    return 'the recorded times contradict each other, so a clock was wrong or the backup lagged';
   if (lowest === 0) return 'it falls in the second in which the first snapshot was taken';
   if (highest !== Infinity) {
     return `the cluster was somewhere between revisions ${lowest} and ${highest}, and the backup store has no exact times for those writes`;

@@ -5,6 +5,7 @@ import type { Branch } from './branches.ts';
 import type { Gap } from './changes.ts';
 import { type ClockPeriod, clockPeriodsOf, isSteady, timeWindows } from './clock-periods.ts';
 import { pointOf } from './forks.ts';
+import { periodsIgnoringLag } from './lag.ts';
 import { selectsByRevision } from './plan-restore.ts';
 import { compactedIn, newestIn, type ReplayPath, replayPathFrom } from './runs.ts';
 import { lastRecorded } from './time.ts';
@@ -56,6 +57,7 @@ export function rangesOf(
   history: History,
   contents: StoreContents,
   requester: Requester,
+  periods = clockPeriodsOf(history, contents),
 ): readonly RestorableRange[] {
   const view = viewOf(history, contents, requester);
   const lastRecordedAt = lastRecorded(view);
@@ -79,7 +81,6 @@ export function rangesOf(
     const selectBy = isUnique ? 'revision' : 'snapshotAndRevision';
     ranges.push({ ...range, fromRevision, fromMs, selectBy });
   }
-  const periods = clockPeriodsOf(history, contents);
   return isSteady(periods) ? ranges : ranges.flatMap((one) => splitAtClockSteps(one, periods));
 }
 
@@ -139,7 +140,8 @@ export function continuityOf(
   let reached: number | null = null;
   let isAfterStep = false;
   let previous: RestorableRange | undefined;
-  for (const range of rangesOf(history, contents, requester)) {
+  const periods = periodsIgnoringLag(history, contents);
+  for (const range of rangesOf(history, contents, requester, periods)) {
     if (range.toRevision < start) continue;
     const isJoined = reached !== null && range.fromRevision <= reached + 1;
     if (reached !== null && !isJoined) gaps.push({ from: reached + 1, to: range.fromRevision - 1 });

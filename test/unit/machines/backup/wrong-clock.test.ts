@@ -118,6 +118,31 @@ describe('S26: a wrong clock', () => {
     expect(store.plan({ kind: 'time', timeMs: second(45) }).kind).toBe('refusal');
   });
 
+  test.each([
+    ['was slow', [130, 240, 350]],
+    ['stood still', [hour, hour + 1, hour + 2]],
+    ['was completed by a backfill', [400, 40]],
+  ])('is not blamed for the long lag of a change log that %s', (_, seconds) => {
+    const { store, continuity } = aroundSnapshot(seconds);
+    expect(continuity).toEqual({ unbrokenFromMs: second(10), gaps: [] });
+    expect(store.plan({ kind: 'time', timeMs: second(15) })).toMatchObject({ revision: 10 });
+    expect(store.plan({ kind: 'time', timeMs: second(45) }).kind).toBe('refusal');
+  });
+
+  test.each([
+    ['was idle after the snapshot', [100, 200, 300, 400, 500], true],
+    ['had jumped before the snapshot', [20, 230, 300, 400, 500], false],
+  ])('is not taken for a lag if the change log %s', (_, seconds, isIdle) => {
+    const store = new PlannedBackup();
+    const base = store.snapshot({ revision: 10, takenAtMs: second(10) });
+    for (const at of seconds) store.segment(base, [second(at)]);
+    if (isIdle) store.idle(base, second(505));
+    for (const at of [510, 520]) store.segment(base, [second(at)]);
+    store.snapshot({ revision: 16, takenAtMs: second(310) });
+    const [history] = historiesOfLineage(store.contents.entries, base.record.lineage);
+    expect(continuityOf(history, store.contents, requester).followsWrongClock).toBe(true);
+  });
+
   test('is noticed if the change log steps back with the snapshot', () => {
     expect(aroundSnapshot([50, 39, 60]).continuity.followsWrongClock).toBe(true);
     expect(aroundSnapshot([50, 51, 42, 60]).continuity.followsWrongClock).toBe(true);
