@@ -95,6 +95,17 @@ export function readVersionsAt<Kept>(
   });
 }
 
+/** Visits all versions up to a revision, newest first. A deletion has the value null. */
+export function visitVersions(
+  path: string,
+  revision: number,
+  visit: (key: Buffer, value: Buffer | null) => void,
+): Promise<void> {
+  return withBoltTree(path, async (tree, root) => {
+    for await (const { key, value } of versionsUpTo(revision, tree, root)) visit(key, value);
+  });
+}
+
 /** Reads the key that was written or deleted last, or null if the database has no keys. */
 export function readLastWrite(
   path: string,

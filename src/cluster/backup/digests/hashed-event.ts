@@ -43,7 +43,7 @@ function setNumber(at: number, value: number): void {
   header.setUint32(at + 4, value % 2 ** 32);
 }
 
-function pushHash(words: Words, bytes: string): void {
+export function pushHash(words: Words, bytes: string): void {
   for (let at = 0; at < 4 * hashWords; at += 4) {
     const low = bytes.charCodeAt(at) | (bytes.charCodeAt(at + 1) << 8);
     words.push(low | (bytes.charCodeAt(at + 2) << 16) | (bytes.charCodeAt(at + 3) << 24));

@@ -27,6 +27,15 @@ export class KeyTable {
     this.#addToSum(row, 1);
   }
 
+  /** Returns the content that was applied for the hashed name at an offset, or null. */
+  contentOf(events: Words, name: number): [number, number, number] | null {
+    const rows = this.#rows;
+    let row = this.#buckets[events.get(name) & (this.#buckets.length - 1)] ?? none;
+    while (row !== none && !this.#hasName(row, events, name)) row = rows.get(row + rowNext);
+    const at = row + rowContent;
+    return row === none ? null : [rows.get(at), rows.get(at + 1), rows.get(at + 2)];
+  }
+
   #remove(events: Words, name: number): void {
     const rows = this.#rows;
     const bucket = events.get(name) & (this.#buckets.length - 1);

@@ -16,21 +16,12 @@ type Context = ReadContext & { readonly backup: BackupReader };
  * Returns the values that a plan restores for these keys. It downloads the snapshot only if the
  * change log does not have all of them.
  */
-export function valuesAt(plan: RestorePlan, wanted: WantedKeys, context: Context) {
-  return readValues(plan, { ...wanted, keep: (value): Buffer => Buffer.from(value) }, context);
-}
-
-/** Like `valuesAt`, with only the length of each value. */
-export function valueSizesAt(plan: RestorePlan, wanted: WantedKeys, context: Context) {
-  return readValues(plan, { ...wanted, keep: (value) => value.length }, context);
-}
-
-async function readValues<Kept>(
+export async function valuesAt(
   plan: RestorePlan,
-  { keys, selection, keep }: WantedKeys & { keep(value: Uint8Array): Kept },
+  { keys, selection }: WantedKeys,
   context: Context,
-): Promise<Map<string, Kept>> {
-  const values = new Map<string, Kept>();
+): Promise<Map<string, Buffer>> {
+  const values = new Map<string, Buffer>();
   if (keys.length === 0) return values;
   const [wanted, unchanged] = [new Set(keys), new Set(keys)];
   const changes = context.backup.selectedChanges(plan.ranges, selection, { inParts: true });
@@ -39,7 +30,7 @@ async function readValues<Kept>(
       const key = latin1Of(event.key);
       unchanged.delete(key);
       if (event.kind === 'delete') values.delete(key);
-      else if (wanted.has(key)) values.set(key, keep(event.value));
+      else if (wanted.has(key)) values.set(key, Buffer.from(event.value));
     }
   }
   if (unchanged.size === 0) return values;
@@ -47,7 +38,7 @@ async function readValues<Kept>(
     readVersionsAt(file, {
       revision,
       isWanted: (key) => unchanged.has(key),
-      keep: ({ value }) => keep(value),
+      keep: ({ value }) => Buffer.from(value),
     }),
   );
   for (const [key, kept] of versions) values.set(key, kept);

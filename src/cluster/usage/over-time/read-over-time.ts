@@ -1,10 +1,11 @@
 import type { WriteTimeRange } from '../../../../machines/backup/change-log-segments.ts';
-import type { ChangeRange } from '../../../../machines/backup/planner/types.ts';
+import type { ChangeRange, RestorePlan } from '../../../../machines/backup/planner/types.ts';
+import { visitVersions } from '../../../adapters/etcd/data-dir/database-keys.ts';
 import { planBefore } from '../../backup/key-history/before-changes.ts';
 import { isOvertaken } from '../../backup/key-history/changes-since.ts';
 import { printableKey } from '../../backup/key-history/key-names.ts';
-import type { ReadContext } from '../../backup/key-history/keys-at.ts';
-import { valueSizesAt } from '../../backup/key-history/values-at.ts';
+import { type KeySelection, latin1Of } from '../../backup/key-history/key-selection.ts';
+import { type ReadContext, withSnapshotFile } from '../../backup/key-history/keys-at.ts';
 import type { Grouping } from '../group-key.ts';
 import { Buckets, isoTimes, overlapMs, type TimedGap } from './buckets.ts';
 import {
@@ -32,8 +33,8 @@ interface CountedSpan
 }
 
 /**
- * Counts a cluster's writes after the start of a period, up to its end. Its memory grows with the
- * number of keys that exist at one time. Throws if a segment or a needed snapshot is damaged.
+ * Counts a cluster's writes after the start of a period, up to its end. Throws if a segment or a
+ * needed snapshot is damaged.
  */
 export async function readUsageOverTime(
   period: Period,
@@ -92,7 +93,8 @@ async function countSpan(
   if (first !== undefined) {
     const plan = planBefore(first, history, context);
     if (plan === null) throw new Error(`Revision ${first - 1} of a restorable range has no plan.`);
-    await counter.endSpan((keys) => valueSizesAt(plan, { keys, selection }, context));
+    await readEarlierSizes(plan, { counter, selection }, context);
+    counter.endSpan();
   }
   const counted = { fromMs, toMs, gapBefore, fromRevision, toRevision, lags };
   const last = span.endsInLoss && earliestMs <= period.toMs && (await lastSeen(ranges, context));
@@ -102,6 +104,28 @@ async function countSpan(
   const lost = { fromMs: Math.max(last.fromMs, earliestMs), toMs, reason: 'not-recorded' } as const;
   const earlier = lags.map((lag) => ({ ...lag, toMs: Math.min(lag.toMs, lost.fromMs) }));
   return { ...counted, lags: [...earlier, lost] };
+}
+
+/** Downloads the plan's snapshot only if its change log lacks a key that the counter needs. */
+async function readEarlierSizes(
+  plan: RestorePlan,
+  { counter, selection }: { readonly counter: WriteCounter; readonly selection: KeySelection },
+  context: Timeline & ReadContext,
+): Promise<void> {
+  if (!counter.lacksEarlierSizes) return;
+  const changes = context.backup.selectedChanges(plan.ranges, selection, { inParts: true });
+  for await (const { events } of changes) {
+    for (const event of events) {
+      const valueBytes = event.kind === 'put' ? event.value.length : null;
+      counter.addEarlierSize(latin1Of(event.key), valueBytes, 'newer');
+    }
+  }
+  if (!counter.lacksEarlierSizes) return;
+  await withSnapshotFile(plan, context, (file, revision) =>
+    visitVersions(file, revision, (key, value) =>
+      counter.addEarlierSize(latin1Of(key), value?.length ?? null, 'older'),
+    ),
+  );
 }
 
 /** Returns when the last revision was written, whichever keys it changed. */

@@ -11,6 +11,7 @@ import { createsKey } from '../../backup/key-history/before-changes.ts';
 import { printableKey } from '../../backup/key-history/key-names.ts';
 import { latin1Of } from '../../backup/key-history/key-selection.ts';
 import { type Grouping, groupName, groupOf } from '../group-key.ts';
+import { HashedKeyMap } from './hashed-key-map.ts';
 import type { Activity, UsageOverTime } from './types.ts';
 
 const [maxGroups, maxKeys] = [1_000, 100];
@@ -18,6 +19,7 @@ const [maxGroups, maxKeys] = [1_000, 100];
 const maxWriters = 50;
 /** How many existing keys, and how many deleted ones, have counts of their own. */
 const defaultMaxCountedKeys = 100_000;
+const unknownSize = -1;
 
 export interface Counts {
   writes: number;
@@ -33,13 +35,15 @@ interface Tally extends Counts {
 interface GroupTally extends Tally {
   readonly name: string;
   readonly kind: Tally | null;
-  /** The bucket of the last write, the group, its kind and the total. Its keys share this list. */
-  sums: readonly Counts[];
+  /** Counts from 1. A group that was forgotten gets a new one when it is written again. */
+  readonly id: number;
 }
 
 interface KeyTally extends Tally {
   readonly group: GroupTally;
   managers: LastManagers | null;
+  /** True if the key was written in this span, and still exists. */
+  isLive: boolean;
   /** True while the growth lacks the key's size from before this span. */
   lacksEarlierSize: boolean;
 }
@@ -53,9 +57,13 @@ export class WriteCounter {
   readonly #kinds = new Map<string, Tally>();
   readonly #keys = new Map<string, KeyTally>();
   /** The sizes of the keys that were written in this span, and still exist. */
-  readonly #live = new Map<string, number>();
-  /** The keys from before this span, with the counts whose growth lacks their earlier size. */
-  readonly #replaced = new Map<string, readonly Counts[]>();
+  #live = new HashedKeyMap();
+  #liveCount = 0;
+  /** For each key from before this span: its size then, and its first write's bucket and group. */
+  #replaced = new HashedKeyMap();
+  #unknownSizes = 0;
+  readonly #buckets: Counts[] = [];
+  #lastGroupId = 0;
   #hasForgottenKeys = false;
 
   constructor(grouping: Grouping, maxCountedKeys = defaultMaxCountedKeys) {
@@ -68,18 +76,20 @@ export class WriteCounter {
     const key = latin1Of(event.key);
     const tally = this.#tallyOf(key);
     if (tally === null) return;
-    const before = this.#live.get(key);
+    const before = this.#live.get(key)?.[0];
     const after = event.kind === 'put' ? key.length + event.value.length : null;
-    if (after === null) this.#live.delete(key);
-    else this.#live.set(key, after);
+    this.#live.set(key, [after ?? 0]);
+    tally.isLive = after !== null;
+    this.#liveCount += Number(tally.isLive) - Number(before !== undefined);
     const { group } = tally;
     const parents = group.kind === null ? [group, this.#total] : [group, group.kind, this.#total];
-    if (group.sums[0] !== bucket) group.sums = [bucket].concat(parents);
     if (before === undefined && !createsKey(event)) {
-      this.#replaced.set(key, group.sums);
+      if (this.#buckets.at(-1) !== bucket) this.#buckets.push(bucket);
+      this.#replaced.set(key, [unknownSize, this.#buckets.length - 1, group.id]);
+      this.#unknownSizes += 1;
       tally.lacksEarlierSize = true;
     }
-    for (const counts of [tally, ...group.sums]) {
+    for (const counts of [tally, bucket, ...parents]) {
       counts.writes += 1;
       counts.writtenBytes += after ?? key.length;
       counts.growthBytes += (after ?? 0) - (before ?? 0);
@@ -91,23 +101,44 @@ export class WriteCounter {
       if (after === null) one.deletions += 1;
       if (writer !== null) addWriter(one, writer);
     }
-    const limit = Math.min(this.#live.size, this.#maxCountedKeys) + this.#maxCountedKeys;
+    const limit = Math.min(this.#liveCount, this.#maxCountedKeys) + this.#maxCountedKeys;
     if (this.#keys.size > limit) this.#forgetQuietKeys();
   }
 
-  /** Completes the growth. `readSizes` returns the lengths of values before the first write. */
-  async endSpan(
-    readSizes: (keys: readonly string[]) => Promise<ReadonlyMap<string, number>>,
-  ): Promise<void> {
-    this.#live.clear();
-    for (const [key, valueBytes] of await readSizes([...this.#replaced.keys()])) {
-      for (const counts of this.#replaced.get(key) ?? [])
-        counts.growthBytes -= key.length + valueBytes;
-      const tally = this.#keys.get(key);
-      if (tally?.lacksEarlierSize) tally.growthBytes -= key.length + valueBytes;
-    }
-    for (const tally of this.#keys.values()) tally.lacksEarlierSize = false;
-    this.#replaced.clear();
+  get lacksEarlierSizes(): boolean {
+    return this.#unknownSizes > 0;
+  }
+
+  /**
+   * Corrects the growth with a version of any key from before the span. A deletion has no value.
+   * `order` compares the version with those that were added before, because only the newest counts.
+   */
+  addEarlierSize(key: string, valueBytes: number | null, order: 'newer' | 'older'): void {
+    const replaced = this.#replaced.get(key);
+    const found = replaced && groupOf(key, this.#grouping);
+    if (replaced === null || found === null) return;
+    const [knownSize, bucket, groupId] = replaced;
+    if (knownSize === unknownSize) this.#unknownSizes -= 1;
+    else if (order === 'older') return;
+    const size = valueBytes === null ? 0 : key.length + valueBytes;
+    this.#replaced.set(key, [size, bucket, groupId]);
+    const [tally, group] = [this.#keys.get(key), this.#groups.get(found.prefix)];
+    const affected = [
+      this.#total,
+      this.#buckets[bucket],
+      found.kind !== null && this.#kinds.get(found.kind),
+      group?.id === groupId && group,
+      tally?.lacksEarlierSize && tally,
+    ];
+    for (const counts of affected) if (counts) counts.growthBytes -= size - Math.max(knownSize, 0);
+  }
+
+  /** Forgets all sizes, because the writes up to the next span are unknown. */
+  endSpan(): void {
+    [this.#live, this.#liveCount] = [new HashedKeyMap(), 0];
+    [this.#replaced, this.#unknownSizes] = [new HashedKeyMap(), 0];
+    for (const tally of this.#keys.values())
+      [tally.isLive, tally.lacksEarlierSize] = [false, false];
   }
 
   result(): Pick<UsageOverTime, 'groups' | 'kinds' | 'busiestKeys' | 'hasForgottenKeys'> & {
@@ -140,7 +171,7 @@ export class WriteCounter {
       ...emptyTally(),
       name: groupName(found),
       kind: found.kind === null ? null : this.#kindTally(found.kind),
-      sums: [],
+      id: ++this.#lastGroupId,
     };
     // A literal takes much less memory than a spread, and there is one for each key.
     const tally = {
@@ -151,6 +182,7 @@ export class WriteCounter {
       writers: [],
       group,
       managers: null,
+      isLive: false,
       lacksEarlierSize: false,
     };
     this.#groups.set(found.prefix, group);
@@ -174,8 +206,8 @@ export class WriteCounter {
       for (const [name] of busiest([...all].filter(isAmong), Infinity).slice(count))
         all.delete(name);
     };
-    keep(this.#maxCountedKeys, this.#keys, ([key]) => this.#live.has(key));
-    keep(this.#maxCountedKeys / 2, this.#keys, ([key]) => !this.#live.has(key));
+    keep(this.#maxCountedKeys, this.#keys, ([, { isLive }]) => isLive);
+    keep(this.#maxCountedKeys / 2, this.#keys, ([, { isLive }]) => !isLive);
     const inUse = new Set([...this.#keys.values()].map(({ group }) => group));
     keep(this.#maxCountedKeys / 2, this.#groups, ([, group]) => !inUse.has(group));
     this.#hasForgottenKeys = true;

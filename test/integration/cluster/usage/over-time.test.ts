@@ -135,6 +135,7 @@ test.each([66])(
 
     // Some earlier sizes are only in the snapshot, and others only in the change log.
     await client.put('/registry/namespaces/kube-system', '');
+    await client.put(pinned, configMap('helm', 'an older version in the same snapshot'));
     await client.put(pinned, configMap('helm', 'info'));
     await client.writeRandomly(60);
     const first = await startBackup();

@@ -1,3 +1,5 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import type { StoredEvent } from '../../../../../machines/backup/change-log-segments.ts';
 import { parentsOf } from '../../../../../src/cluster/usage/group-key.ts';
@@ -8,7 +10,7 @@ import { putOf } from '../../backup/change-log/segments/samples.ts';
 const seen = { fromMs: 0, toMs: 0 };
 const grouping = { prefix: '', kubernetesRoot: null };
 
-test('forgets deleted keys beyond its limit, but neither live nor busy ones', async () => {
+test('forgets deleted keys beyond its limit, but neither live nor busy ones', () => {
   const counter = new WriteCounter(grouping, 10);
   const bucket = { writes: 0, writtenBytes: 0, growthBytes: 0 };
   const comeAndGo = (key: string) => [putOf(key, 'value'), del(key)];
@@ -20,7 +22,7 @@ test('forgets deleted keys beyond its limit, but neither live nor busy ones', as
     ...comeAndGo('/lock'),
   ];
   for (const event of events) counter.add(event, seen, bucket);
-  await counter.endSpan(async (keys) => new Map(keys.map((key) => [key, 100])));
+  counter.addEarlierSize('/old', 100, 'older');
   const { total, groups, busiestKeys, hasForgottenKeys } = counter.result();
   expect(total).toMatchObject({ writes: events.length, growthBytes: 10 - 104 });
   expect(total).toMatchObject(bucket);
@@ -31,7 +33,7 @@ test('forgets deleted keys beyond its limit, but neither live nor busy ones', as
   expect(groups.length).toBeLessThanOrEqual(16);
 });
 
-test('limits the counts of existing keys too, and keeps the growth exact', async () => {
+test('limits the counts of existing keys too, and keeps the growth exact', () => {
   const counter = new WriteCounter(grouping, 10);
   const keys = Array.from({ length: 1_000 }, (_, index) => `/app/${index}`);
   const round = (eventsOf: (key: string) => StoredEvent[]) => {
@@ -41,7 +43,7 @@ test('limits the counts of existing keys too, and keeps the growth exact', async
   };
   const first = round((key) => [del(key), putOf(key, '123')]);
   const second = round((key) => [putOf(key, '1234'), putOf('/app/999', '1234')]);
-  await counter.endSpan(async (wanted) => new Map(wanted.map((key) => [key, 1])));
+  for (const key of keys) counter.addEarlierSize(key, 1, 'older');
   const { groups, busiestKeys } = counter.result();
   expect([first.growthBytes, second.growthBytes]).toEqual([2_000, 1_000]);
   expect(groups).toMatchObject([{ name: '/app/', writes: 4_000, growthBytes: 3_000 }]);
@@ -49,6 +51,43 @@ test('limits the counts of existing keys too, and keeps the growth exact', async
   expect(busiestKeys.length).toBeLessThanOrEqual(20);
   // A key that was forgotten counts only the second round.
   expect(new Set(busiestKeys.map(({ growthBytes }) => growthBytes))).toEqual(new Set([1, 3]));
+});
+
+test('does not keep the names of forgotten keys in memory', () => {
+  setFlagsFromString('--expose-gc');
+  const collectGarbage: () => void = runInNewContext('gc');
+  const heapBytes = () => {
+    collectGarbage();
+    return process.memoryUsage().heapUsed;
+  };
+  const counter = new WriteCounter(grouping, 10);
+  const bucket = { writes: 0, writtenBytes: 0, growthBytes: 0 };
+  const [count, nameBytes] = [500, 20_000];
+  const nameOf = (index: number) => `/${index}`.padEnd(nameBytes, 'x');
+  const bytesBefore = heapBytes();
+  for (let index = 0; index < count; index += 1)
+    counter.add(putOf(nameOf(index), '123', { version: 2 }), seen, bucket);
+  expect(heapBytes() - bytesBefore).toBeLessThan((count * nameBytes) / 2);
+  for (let index = 0; index < count; index += 1) counter.addEarlierSize(nameOf(index), 1, 'older');
+  expect(counter.result().total.growthBytes).toBe(2 * count);
+});
+
+test('counts growth from the newest earlier version of a key, in each span', () => {
+  const counter = new WriteCounter({ prefix: '', kubernetesRoot: '/registry' });
+  const bucket = { writes: 0, writtenBytes: 0, growthBytes: 0 };
+  const key = '/registry/pods/default/web';
+  for (const version of [2, 9]) {
+    counter.add(putOf(key, '12345', { version }), seen, bucket);
+    counter.addEarlierSize('/other', 50, 'newer');
+    expect(counter.lacksEarlierSizes).toBe(true);
+    for (const valueBytes of [70, null, 2]) counter.addEarlierSize(key, valueBytes, 'newer');
+    counter.addEarlierSize(key, 90, 'older');
+    expect(counter.lacksEarlierSizes).toBe(false);
+    counter.endSpan();
+  }
+  const { total, kinds, groups, busiestKeys } = counter.result();
+  const all = [bucket, total, ...kinds, ...groups, ...busiestKeys];
+  expect(all.map(({ growthBytes }) => growthBytes)).toEqual([6, 6, 6, 6, 6]);
 });
 
 test('finds the main writer among any number of names', () => {
