@@ -440,6 +440,8 @@ export type ClusterAnswer =
       readonly members: readonly Member[];
       /** Members whose own endpoint answered with their own member id. */
       readonly answering: readonly MemberId[];
+      /** The largest member's database, rounded down. Absent if it is small. */
+      readonly databaseBytes?: number;
       readonly record: ClusterRecord | null;
     };
 

@@ -27,6 +27,8 @@ export const backupActors = {
       readonly startsLog?: true;
       /** A snapshot that needs a successor even if the cluster has not changed since. */
       readonly replaces?: string;
+      /** If set, the snapshot fails once it has transferred no data for this long. */
+      readonly maxStallMs?: number;
     },
     TakenSnapshot
   >('Uploads a snapshot to the backup store, and reads it back before it is listed.'),

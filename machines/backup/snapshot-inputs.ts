@@ -1,4 +1,5 @@
 import type { ClusterView, NodeContext } from '../context.ts';
+import { receivingMs } from '../database-time.ts';
 import { clusterToJoin, otherEndpoints } from '../membership/change-inputs.ts';
 import { isListedAt, runsWithQuorum } from '../quorum.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
@@ -37,7 +38,7 @@ export function lastSnapshotRequest(
   };
 }
 
-/** Requests a snapshot before a membership change, so that the current data can be restored. */
+/** Requests a snapshot before a disruptive change, so that the current data can be restored. */
 export function snapshotBeforeChange(context: ClusterView<'pid'>): EffectInput<'takeSnapshot'> {
   const { identity, settings } = context;
   return {
@@ -83,5 +84,19 @@ export function knownMachines({
     : { machines: Object.fromEntries(pairs) };
 }
 
+const baseTimeoutMs = 30_000;
+
 /** A membership change goes ahead without its snapshot after this time (S19). */
-export const preChangeSnapshotTimeoutMs = 30_000;
+export function preChangeSnapshotTimeoutMs({ probe, answer }: ClusterView): number {
+  // A joining node has no database of its own yet.
+  const surveyedBytes = answer.kind === 'answers' ? answer.databaseBytes : 0;
+  return baseTimeoutMs + receivingMs(Math.max(probe?.databaseBytes ?? 0, surveyedBytes ?? 0));
+}
+
+/** S19: a large database gets its extra time only while the snapshot makes progress. */
+export function snapshotBeforeMemberChange(
+  context: ClusterView<'pid'>,
+): EffectInput<'takeSnapshot'> {
+  const hasExtraTime = preChangeSnapshotTimeoutMs(context) > baseTimeoutMs;
+  return { ...snapshotBeforeChange(context), ...(hasExtraTime && { maxStallMs: baseTimeoutMs }) };
+}

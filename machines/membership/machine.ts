@@ -1,4 +1,7 @@
-import { preChangeSnapshotTimeoutMs, snapshotBeforeChange } from '../backup/snapshot-inputs.ts';
+import {
+  preChangeSnapshotTimeoutMs,
+  snapshotBeforeMemberChange,
+} from '../backup/snapshot-inputs.ts';
 import { backoffMs } from '../runtime/backoff.ts';
 import { type Chart, chartSetup, supervised } from '../runtime/chart-setup.ts';
 import { because } from '../runtime/effect-input.ts';
@@ -85,7 +88,7 @@ const active = chart.createStateConfig({
       invoke: {
         id: 'secureBeforeRemoval',
         src: 'takeSnapshot',
-        input: ({ context }) => snapshotBeforeChange(context),
+        input: ({ context }) => snapshotBeforeMemberChange(context),
         onDone: {
           target: 'recheckingMember',
           actions: withOutput('send snapshot.taken'),

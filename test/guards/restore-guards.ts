@@ -567,6 +567,19 @@ export const restoreGuards: readonly Guard[] = [
     caughtBy: inChart('is refused while the cluster has quorum, as seen from here'),
   },
   {
+    id: 'S19-stalled-snapshot',
+    rule: 'S19',
+    guard: 'a membership change stops waiting for a large snapshot that has stalled',
+    prevents: 'A dead backup store delays the repair of a large cluster by many minutes.',
+    file: 'src/cluster/backup/snapshots/snapshot-taker.ts',
+    find: 'if (maxStallMs === undefined) return',
+    without: 'return',
+    caughtBy: {
+      file: 'test/unit/cluster/backup/snapshots/snapshot-taker.test.ts',
+      test: 'S19: a silent backup store gets no extra time',
+    },
+  },
+  {
     id: 'S19-change-goes-on',
     rule: 'S19',
     guard: 'a removal continues if its snapshot times out',

@@ -1,4 +1,7 @@
-import { preChangeSnapshotTimeoutMs, snapshotBeforeChange } from '../../backup/snapshot-inputs.ts';
+import {
+  preChangeSnapshotTimeoutMs,
+  snapshotBeforeMemberChange,
+} from '../../backup/snapshot-inputs.ts';
 import {
   capRetryMs,
   changeIsCapped,
@@ -82,7 +85,7 @@ export const takingSnapshot = admissionSetup.createStateConfig({
   invoke: {
     id: 'secureBeforeAdmission',
     src: 'takeSnapshot',
-    input: ({ context }) => snapshotBeforeChange(context),
+    input: ({ context }) => snapshotBeforeMemberChange(context),
     onDone: {
       target: 'changingMembership',
       actions: withOutput('send snapshot.taken'),

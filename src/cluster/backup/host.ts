@@ -71,7 +71,13 @@ export interface SnapshotManager {
 export interface SnapshotRequest
   extends Pick<
     NodeEffects['takeSnapshot']['input'],
-    'lineage' | 'requiredSize' | 'machines' | 'mayContinue' | 'startsLog' | 'replaces'
+    | 'lineage'
+    | 'requiredSize'
+    | 'machines'
+    | 'mayContinue'
+    | 'startsLog'
+    | 'replaces'
+    | 'maxStallMs'
   > {
   readonly trigger: SnapshotRecord['trigger'];
   readonly endpoint: EtcdEndpoint;

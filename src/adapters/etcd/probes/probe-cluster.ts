@@ -9,6 +9,7 @@ import {
   tap,
   timer,
 } from 'rxjs';
+import { roundDatabaseBytes } from '../../../../machines/database-time.ts';
 import type {
   ClusterAnswer,
   ClusterId,
@@ -108,7 +109,11 @@ export async function surveyCluster(
   if (mayBelongToOtherCluster(cluster, seeker, unreachableClusters))
     return { kind: 'silent', candidate: clusterId };
   const { statuses } = await queryMembers(cluster, endpoints, callOptions);
-  return { kind: 'answers', clusterId, members, answering: Object.keys(statuses).sort(), record };
+  const sizes = Object.values(statuses).map(({ dbSizeBytes }) => dbSizeBytes);
+  const databaseBytes = roundDatabaseBytes(Math.max(0, ...sizes));
+  const answering = Object.keys(statuses).sort();
+  const size = databaseBytes > 0 && { databaseBytes };
+  return { kind: 'answers', clusterId, members, answering, record, ...size };
 }
 
 /** Summarizes a cluster for the report that several were found. */

@@ -17,6 +17,7 @@ import type { StoreMemory } from '../listing/store-memory.ts';
 import type { OpenSnapshots } from '../open-snapshots.ts';
 import type { SnapshotProgress } from '../reports/snapshot-progress.ts';
 import { type TakeRequest, takeAndUploadSnapshot } from './take-and-upload-snapshot.ts';
+import { whileProgressing } from './while-progressing.ts';
 
 /** Retention may keep this many snapshots beyond the configured count, for other reasons. */
 const extraSnapshots = 10;
@@ -33,6 +34,8 @@ interface TakerDeps extends Pick<TakeRequest, 'environment'> {
   readonly onTaken: (record: SnapshotRecord) => Promise<void>;
   readonly onProblem: (message: string) => void;
 }
+
+type WatchedRequest = SnapshotRequest & Pick<TakeRequest, 'onProgress'>;
 
 /** Takes full snapshots, unless the backup store already has the cluster's current state. */
 export class SnapshotTaker {
@@ -52,7 +55,15 @@ export class SnapshotTaker {
     this.#deps = deps;
   }
 
-  async take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot> {
+  take({ maxStallMs, ...request }: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot> {
+    if (maxStallMs === undefined) return this.#takeWhenReady(request, signal);
+    return whileProgressing(
+      (watched, onProgress) => this.#takeWhenReady({ ...request, onProgress }, watched),
+      { maxStallMs, clock: this.#deps.clock, signal },
+    );
+  }
+
+  async #takeWhenReady(request: WatchedRequest, signal: AbortSignal): Promise<TakenSnapshot> {
     await this.#cleanedUp;
     // At a stop, the change log has the writes. A second stream would slow down its verification.
     const { changes, reader } = this.#deps;
@@ -68,7 +79,7 @@ export class SnapshotTaker {
     return taken;
   }
 
-  async #take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot> {
+  async #take(request: WatchedRequest, signal: AbortSignal): Promise<TakenSnapshot> {
     const snapshots = await this.#deps.open();
     const listing = await this.#lister.list(snapshots.catalogue, request.lineage, { signal });
     // S34: without this, a node that lacks the key could report an old backup as the current one.
@@ -102,8 +113,16 @@ export class SnapshotTaker {
     const onScanned = (keys: KeyDigests, from: number) => reader.keep(run, keys, from);
     const save = (extra: Pick<TakeRequest, 'onStarted' | 'onScanned'>) =>
       this.#deps.progress.during(
-        (onProgress) =>
-          takeAndUploadSnapshot(snapshots, { ...taking, ...extra, environment, onProgress }),
+        (logProgress) =>
+          takeAndUploadSnapshot(snapshots, {
+            ...taking,
+            ...extra,
+            environment,
+            onProgress: (progress) => {
+              logProgress(progress);
+              request.onProgress?.(progress);
+            },
+          }),
         { isFirst: lineageSnapshots.length === 0 },
       );
     const record = await (request.startsLog
@@ -131,7 +150,9 @@ export class SnapshotTaker {
   }
 
   /** S35: after a revert, etcd can be at the newest snapshot's position with other keys. */
-  async #hasStoredKeys(request: SnapshotRequest, signal: AbortSignal) {
+  async #hasStoredKeys(request: WatchedRequest, signal: AbortSignal) {
+    // The backup store has answered, and reading all keys from etcd must not count as a stall.
+    request.onProgress?.({ phase: 'checking', doneBytes: 0, totalBytes: 0 });
     // The snapshot makes up for a failure, or reports its cause.
     const verdict = await this.#deps.compare(request, signal).catch(() => null);
     return verdict === 'same';

@@ -464,8 +464,8 @@ describe('before the member list changes', () => {
   });
 
   const memberDown = (atMs: number): NodeEvent => observed(atMs, evidence());
-  const suspectingRun = () => {
-    const run = leader().send({ type: 'gossip.changed', atMs: 0, peers: evidence().peers });
+  const suspectingRun = (run = leader()) => {
+    run.send({ type: 'gossip.changed', atMs: 0, peers: evidence().peers });
     for (let atMs = 0; atMs <= 60_000; atMs += 4_000) run.send(memberDown(atMs));
     return run;
   };
@@ -482,6 +482,20 @@ describe('before the member list changes', () => {
     expect(finishSnapshot(run).input('changeMembership', 'remove').change).toMatchObject({
       memberId: 'mc',
     });
+  });
+
+  test.each([
+    [{}, 30_000, undefined],
+    [{ databaseBytes: 4e9 }, 510_000, 30_000],
+  ])('with the size %o, a change waits %i ms for its snapshot', (size, waitMs, maxStallMs) => {
+    const joiner = new ChartRun(nodeSettings)
+      .done('prepare', prepared({ store: 'unread' }))
+      .send({ ...surveyed, answer: { ...surveyed.answer, ...size } });
+    expect(joiner.delayOf('securingDeadline')).toBe(waitMs);
+    expect(joiner.input('takeSnapshot', 'secureBeforeAdmission').maxStallMs).toBe(maxStallMs);
+    const remover = suspectingRun(leader().send(probed(size)));
+    expect(remover.delayOf('securingDeadline')).toBe(waitMs);
+    expect(remover.input('takeSnapshot', 'secureBeforeRemoval').maxStallMs).toBe(maxStallMs);
   });
 
   test('a member that returns during the snapshot is not removed', () => {

@@ -10,7 +10,7 @@ import {
   probeClusters$,
   surveyCluster,
 } from '../../../../../src/adapters/etcd/probes/probe-cluster.ts';
-import { identity, member } from '../../../../support/builders.ts';
+import { identity, member, status } from '../../../../support/builders.ts';
 import { scriptedEndpoint, scriptedPool } from '../scripted-endpoint.ts';
 
 const silent: ClusterAnswer = { kind: 'silent' };
@@ -124,6 +124,16 @@ describe('one survey', () => {
       answering: [],
       record: null,
     });
+  });
+
+  test('reports the size of a large database', async () => {
+    const large = scriptedEndpoint('http://b:2379', {
+      memberList: async () => ({ clusterId: 'c1', members: [member('b')] }),
+      get: async () => null,
+      status: async () => ({ ...status('b', { dbSizeBytes: 4.05e9 }), alarms: [] }),
+    });
+    const answer = await surveyCluster(at('http://b:2379'), depsWith(large), bounds);
+    expect(answer).toMatchObject({ databaseBytes: 4e9 });
   });
 
   test('ignores an endpoint that returns no member list', async () => {
