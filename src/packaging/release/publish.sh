@@ -43,10 +43,22 @@ fi
 errors=$(mktemp)
 trap 'rm -f "$errors"' EXIT
 # Prints nothing if the registry says that it lacks this version, and fails if it does not say.
-manifest_of() {
+ask_registry() {
   skopeo inspect --raw --retry-times 3 "${inspect_flags[@]}" "docker://$1:$version" 2> "$errors" ||
-    grep -qiE '(manifest|name) unknown' "$errors" ||
-    { echo "Cannot check whether $1:$version exists: $(< "$errors")" >&2 && return 1; }
+    grep -qiE '(manifest|name) unknown' "$errors"
+}
+# Some registries deny access to a missing package, just as to one that this login cannot read.
+# So a denial does not show that the version is free. Once the package exists, they do say.
+manifest_of() {
+  ask_registry "$1" && return
+  if grep -qiE 'denied|unauthorized|forbidden' "$errors"; then
+    echo "Cannot read $1. In case it is new, creating it with the empty image $1:placeholder." >&2
+    # 1024 zero bytes are an empty tar archive.
+    skopeo copy --retry-times 3 "${copy_flags[@]}" tarball:- "docker://$1:placeholder" \
+      < <(head -c 1024 /dev/zero) >&2 && ask_registry "$1" && return
+  fi
+  echo "Cannot check whether $1:$version exists: $(< "$errors")" >&2
+  return 1
 }
 pushed_image=$(manifest_of "$image")
 pushed_chart=$(manifest_of "${chart#oci://}")

@@ -276,6 +276,23 @@ describe('publishing', () => {
     expect(read('github/calls').includes('create')).toBe(code === 0);
   });
 
+  const denied = 'echo requested access to the resource is denied >&2; exit 1';
+
+  test.each([
+    ['is new', denied, missing, 0],
+    ['is new, and had no token', 'echo bearer token: 403 Forbidden >&2; exit 1', missing, 0],
+    ['is new, and was unauthorized', 'echo unauthorized >&2; exit 1', missing, 0],
+    ['stays unreadable', denied, denied, 1],
+    ['has another build', denied, 'echo other', 2],
+  ])('asks again about a denied package that %s', async (_, before, after, code) => {
+    prepare('1.2.3');
+    const answer = (name: string) =>
+      `if grep -qs /a/${name}:placeholder "$HOME/pushed"; then ${after}; else ${before}; fi`;
+    mockRegistry({ image: answer('e2d'), chart: answer('charts/e2d') });
+    expect((await publish()).code).toBe(code);
+    expect(read('pushed').match(/1\.2\.3/g) ?? []).toHaveLength(code === 0 ? 2 : 0);
+  });
+
   test.each([
     ['1.2.3', false],
     ['1.2.3-rc.1', true],
