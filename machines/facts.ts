@@ -366,6 +366,11 @@ export interface Identity extends ClusterDesiredState {
   readonly supersededBy?: Successor;
   /** The rollback plan that an operator cancelled on this node. It is never acknowledged again. */
   readonly calledOff?: string;
+  /**
+   * This founding member restarted with `--initial-auth` before it had registered, so
+   * authentication may still be off. Cleared once it has read the cluster record (S18).
+   */
+  readonly awaitsAuth?: true;
   /** The bootstrap plan this node acknowledged, kept until the cluster is known to exist. */
   readonly plan: PinnedPlan | null;
 }

@@ -27,6 +27,7 @@ export function endpointsAreOurs(context: EndpointsContext): boolean {
   const { settings, identity, observation } = context;
   const isEnabled = settings.kubernetesService !== undefined && identity.lineage !== null;
   if (!isEnabled || observation === null || !isResponsibleNode(context)) return false;
+  if (identity.awaitsAuth) return false;
   if (!showsQuorum(observation)) return false;
   const split = splitOf(context);
   return split === null ? !rivalsAreAlive(context) : !split.yields;

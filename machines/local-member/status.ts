@@ -74,6 +74,7 @@ export function isSettled(context: ClusterView): boolean {
     isVoter(context) &&
     (identity.plan === null || isBoundByRollback(identity)) &&
     identity.lineage !== null &&
+    !identity.awaitsAuth &&
     // This cluster serves after all, so the record that it was replaced must be cleared (S15).
     identity.supersededBy === undefined &&
     identity.memberId === status.memberId &&

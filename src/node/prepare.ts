@@ -55,6 +55,10 @@ async function readMachine(resources: NodeResources<Host>, signal: AbortSignal):
   refuseUnreadableRestore(saved, hostCheck.data);
   const known = saved && withIdsOfData(saved, hostCheck.data);
   let identity = identify(resources, known, hostCheck.data);
+  // S18: `withIdsOfData` drops the plan, which was the only sign that authentication may be off.
+  if (known !== saved && resources.config.login?.isInitial) {
+    identity = { ...identity, awaitsAuth: true };
+  }
   resources.etcd = await host.adoptEtcd(identity.name);
   const adoptedPid = resources.etcd?.pid ?? null;
   if (adoptedPid !== null) host.runs?.begin();

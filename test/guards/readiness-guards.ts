@@ -16,6 +16,32 @@ export const readinessGuards: readonly Guard[] = [
     },
   },
   {
+    id: 'S18-founder-needs-password',
+    rule: 'S18',
+    guard: 'a founding member starts etcd only with a password for --initial-auth',
+    prevents: 'A restarted etcd lets every client in until the password file is corrected.',
+    file: 'src/cluster/local-member/real-etcd-host.ts',
+    find: '&& isFounding(identity)',
+    without: '&& false && isFounding(identity)',
+    caughtBy: {
+      file: 'test/unit/cluster/users/initial-auth.test.ts',
+      test: 'S18: only founders need the password to start etcd',
+    },
+  },
+  {
+    id: 'S18-founder-resumes-auth',
+    rule: 'S18',
+    guard: 'a restarted founding member finishes --initial-auth',
+    prevents: 'A crash during the first start leaves authentication off permanently.',
+    file: 'machines/local-member/status.ts',
+    find: '!identity.awaitsAuth &&',
+    without: '',
+    caughtBy: {
+      file: 'test/unit/machines/k8s-endpoints/machine.test.ts',
+      test: 'S18: a restarted founder exports no endpoints until authentication is on',
+    },
+  },
+  {
     id: 'S22-moved-is-unready',
     rule: 'S22',
     guard: 'a pod with data from another address is not ready without quorum',

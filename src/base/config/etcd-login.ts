@@ -43,7 +43,7 @@ export function decideLogin(
   }
   const passwordFile = resolve(environment.cwd, file);
   const login = { user, passwordFile, ...(isInitial && { isInitial }) };
-  // etcd serves its clients without e2d's password.
+  // etcd serves its clients without e2d's password. A founding member checks it at each launch.
   if (start?.hasData) return { login };
   try {
     const [password] = passwordsIn(decodeText(environment.readFile(passwordFile)));

@@ -27,7 +27,7 @@ import { withoutUnsafeGateway } from '../certificates/gateway/gateway-certificat
 import { readTrustedCas } from '../certificates/trusted-cas.ts';
 import type { DiskHost } from '../disk/host.ts';
 import type { WalPlacement } from '../disk/wal-placement.ts';
-import { readInitialPassword } from '../users/initial-auth.ts';
+import { isFounding, readInitialPassword } from '../users/initial-auth.ts';
 import type { EtcdSelector } from './etcd-selector.ts';
 import { flagProblems } from './flag-problems.ts';
 import type { EtcdHost, Legacy } from './host.ts';
@@ -134,11 +134,11 @@ async function start(
   signal: AbortSignal,
 ): Promise<EtcdProcess> {
   const { config, chosen: selector, disk, staging, inspectDisk, warnOnce } = deps;
-  if (config.login?.isInitial && launch.clusterState === 'new' && !launch.isRestored) {
-    await readInitialPassword(config.login);
-  }
+  const identity = await disk.readIdentity();
+  // Without a usable password, this etcd would let every client in indefinitely.
+  if (config.login?.isInitial && isFounding(identity)) await readInitialPassword(config.login);
   // Files staged for a restore that did not take place would only use disk space.
-  const { stage, plan = null } = (await disk.readIdentity())?.plan ?? {};
+  const { stage, plan = null } = identity?.plan ?? {};
   await staging.discard(stage === 'launched' ? null : plan);
   const hostCheck = async () => ({ ...(await inspectDisk()), plan });
   const binaries = await selector.forLaunch(launch, hostCheck, signal);

@@ -1,14 +1,22 @@
 import { idInSource } from '../../../machines/backup/snapshot-id.ts';
-import type { PinnedSnapshot } from '../../../machines/facts.ts';
+import type { Identity, PinnedSnapshot } from '../../../machines/facts.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import { readIdentity } from '../../adapters/etcd/data-dir/identity-file.ts';
 import { readClusterRecord } from '../../adapters/etcd/e2d-keys/cluster-record.ts';
 import { ensureUsers } from '../../adapters/etcd/users/ensure-users.ts';
 import { openUserAdmin } from '../../adapters/etcd/users/user-admin.ts';
 import type { EtcdLogin, NodeConfig } from '../../base/config/node-config.ts';
-import { E2dError } from '../../base/errors/e2d-error.ts';
+import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { newPasswordProblem, readPassword } from '../../base/files/password-file.ts';
 import { etcdCredentials } from '../certificates/tls.ts';
+
+/** This node has launched a new cluster or a copy, and has not yet registered in it. */
+export function isFounding(identity: Identity | null): boolean {
+  if (identity?.awaitsAuth) return true;
+  if (identity?.plan?.stage !== 'launched') return false;
+  const { snapshot } = identity.plan.plan;
+  return snapshot === undefined || idInSource(snapshot.id) !== null;
+}
 
 /**
  * Enables authentication in a cluster that this node has just bootstrapped. Call it before the
@@ -24,12 +32,13 @@ export async function enableInitialAuth(
   const { login, urls, stateDir } = config;
   const isFromSource = idInSource(restored?.id ?? '') !== null;
   if (login === undefined || (restored !== null && !isFromSource)) return;
-  const plan = (await readIdentity(stateDir))?.plan?.plan;
-  if (plan === undefined) return;
+  const identity = await readIdentity(stateDir);
+  const plan = identity?.plan?.plan;
+  if (plan === undefined && !identity?.awaitsAuth) return;
   const bounds = { signal, timeoutMs: 10_000 };
   const record = await readClusterRecord(own, bounds);
   // A copy starts with the record of its source.
-  if (isFromSource ? record?.lineage === plan.id : record !== null) return;
+  if (record !== null && (!isFromSource || record.lineage === plan?.id)) return;
   const { clusterId } = await own.status(bounds);
   const options = await etcdCredentials(config);
   const admin = openUserAdmin(urls.clientAdvertise, { ...options, clusterId });
@@ -46,13 +55,17 @@ export async function enableInitialAuth(
   }
 }
 
-/** Throws `E2D_WRONG_PASSWORD` if etcd cannot create a user with the password. */
+/** Throws `E2D_WRONG_PASSWORD` if the file has no password that etcd accepts for a new user. */
 export async function readInitialPassword({ passwordFile }: EtcdLogin): Promise<string> {
-  const password = await readPassword(passwordFile);
+  const unusable = (problem: string, remedy: string) =>
+    new E2dError(`Cannot enable authentication with ${passwordFile}: ${problem}.`, {
+      code: 'E2D_WRONG_PASSWORD',
+      remedy,
+    });
+  const password = await readPassword(passwordFile).catch((error: unknown) => {
+    throw unusable(textOf(error), 'Correct that file. No restart is needed.');
+  });
   const problem = newPasswordProblem(password);
   if (problem === null) return password;
-  throw new E2dError(`Cannot enable authentication with ${passwordFile}: ${problem}.`, {
-    code: 'E2D_WRONG_PASSWORD',
-    remedy: 'Put a shorter password in that file on every node.',
-  });
+  throw unusable(problem, 'Put a shorter password in that file on every node.');
 }

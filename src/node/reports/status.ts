@@ -464,8 +464,8 @@ function etcdReport(snapshot: NodeSnapshot, inputs: StatusInputs): StatusReport[
  * and an etcd that denies access has authentication on.
  */
 function awaitsInitialAuth(context: NodeContext, { login }: StatusInputs): boolean {
-  const { plan, clusterId } = context.identity;
-  const isNewCluster = plan !== null && clusterId === null;
+  const { plan, clusterId, awaitsAuth = false } = context.identity;
+  const isNewCluster = awaitsAuth || (plan !== null && clusterId === null);
   return login?.isInitial === true && isNewCluster && isAccessDenied(context) !== true;
 }
 

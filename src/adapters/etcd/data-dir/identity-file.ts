@@ -89,6 +89,7 @@ const identitySchema = z.object({
   standsBy: z.object({ clusterId: etcdId, names: z.array(text).readonly() }).exactOptional(),
   supersededBy: z.object({ clusterId: etcdId, lineage: text.nullable() }).exactOptional(),
   calledOff: text.exactOptional(),
+  awaitsAuth: z.literal(true).exactOptional(),
   plan: z
     .object({ stage: z.enum(['acknowledged', 'committed', 'launched']), plan: bootstrapPlan })
     .nullable(),

@@ -32,6 +32,15 @@ test('S16: an e2d that has quorum, but cannot check a majority, takes no endpoin
   expect(readyIn(run)).toEqual(['a', 'b']);
 });
 
+test('S18: a restarted founder exports no endpoints until authentication is on', () => {
+  const seen = observed(1_000, { members, statuses: statuses('a', 'b', 'c') });
+  const run = settledVoter(withService, { awaitsAuth: true }).send(seen);
+  expect(run.running).not.toContain('publishEndpoints');
+  expect(run.running).toContain('recordCluster');
+  run.done('recordCluster', { lineage: 'l1', requiredSize: 3 });
+  expect(run.running).toContain('publishEndpoints');
+});
+
 test('leaves the endpoints unchanged without quorum', () => {
   const run = leader().send(probed({ linearizable: { code: 'deadline', message: 'no answer' } }));
   expect(run.state).toContain('endpoints.left');
