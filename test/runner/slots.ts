@@ -9,8 +9,9 @@ export const baseSlots = 3;
 export const maxSlots = 5;
 
 /** A new file needs about this long to start its processes and show its load. */
-const settleMs = 1_500;
-const minIdleShare = 0.15;
+const settleMs = 3_000;
+/** Another cluster's polling alone would use up a smaller share. */
+const minIdleShare = 0.2;
 
 export interface CpuTicks {
   readonly idle: number;
