@@ -71,8 +71,11 @@ const common = {
   expect: { poll: { timeout: 120_000, interval: 200 } },
 };
 
+/** Without this, each project compiles the same source files again. */
+const compiledOnce = { experimental: { fsModuleCache: true } };
+
 /** The projects of a group share one queue. */
-const quick = { ...common, maxWorkers: baseSlots, sequence: { groupOrder: 0 } };
+const quick = { ...common, ...compiledOnce, maxWorkers: baseSlots, sequence: { groupOrder: 0 } };
 /**
  * These files never wait, so each gets its own core. Alongside clusters, which interrupt them all
  * the time, they need half as much CPU time again.
@@ -84,6 +87,7 @@ const computing = {
 };
 const slow = {
   ...common,
+  ...compiledOnce,
   maxWorkers: maxSlots,
   sequence: { groupOrder: 2 },
   setupFiles: ['test/support/timer-slack.ts'],
