@@ -9,7 +9,7 @@ import type { Transport } from './transport.ts';
 import { MAX_COMPOUND_PARTS, PART_OVERHEAD_BYTES } from './wire/compound.ts';
 import type { Keyring } from './wire/keyring.ts';
 import { encodeMessage } from './wire/message-encode.ts';
-import { decodePacket } from './wire/packet-decode.ts';
+import { type DecodedPacket, decodePacket } from './wire/packet-decode.ts';
 import { encodePacketParts } from './wire/packet-encode.ts';
 import { piggybackBytes } from './wire/size-budget.ts';
 import type { WireProblem } from './wire/wire-problem.ts';
@@ -23,10 +23,19 @@ export interface PacketPortDeps {
   readonly guard: FloodGuard;
 }
 
+/** A bare ping or ack is shorter than this, and compression would only make it longer. */
+const minCompressedBytes = 64;
+/** Enough for the updates that a small pool repeats at one time. */
+const maxRecentPackets = 16;
+
 /** Sends and receives packets. It handles framing and encryption, and piggybacks updates. */
 export class PacketPort {
   readonly #deps: PacketPortDeps;
   #takeUpdates: (space: PacketSpace) => Uint8Array[] = () => [];
+  /** The same updates go to several nodes in several rounds, and are compressed only once. */
+  #lastCompressed: { readonly parts: readonly Uint8Array[]; readonly body: Uint8Array } | undefined;
+  /** Decoded packets, by their bytes. */
+  readonly #recent = new Map<string, DecodedPacket>();
 
   constructor(deps: PacketPortDeps) {
     this.#deps = deps;
@@ -65,13 +74,9 @@ export class PacketPort {
 
   /** Returns the messages of a packet. Parts that cannot be read are reported and left out. */
   open(bytes: Uint8Array, from: SocketAddress): readonly PacketMessage[] {
-    const { keyring, label, settings, problems, guard } = this.#deps;
+    const { problems, guard } = this.#deps;
     if (!guard.admits(from)) return [];
-    const { messages, problems: wireProblems } = decodePacket(bytes, {
-      keyring,
-      label,
-      acceptPlaintext: settings.plaintext !== 'refused',
-    });
+    const { messages, problems: wireProblems } = this.#decode(bytes);
     for (const problem of wireProblems)
       reportWireProblem(problems, 'malformedPacket', problem, from);
     if (messages.length === 0) {
@@ -81,6 +86,30 @@ export class PacketPort {
       problems.clearIfQuiet('wrongKey', from.addr);
     }
     return messages;
+  }
+
+  /** Decodes a repeated packet only once. Encrypted packets never repeat, and keys can change. */
+  #decode(bytes: Uint8Array): DecodedPacket {
+    const { keyring, label, settings } = this.#deps;
+    const options = { keyring, label, acceptPlaintext: settings.plaintext !== 'refused' };
+    if (keyring !== undefined || bytes.length > settings.udpBufferBytes)
+      return decodePacket(bytes, options);
+    const key = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
+    const decoded = this.#recent.get(key) ?? decodePacket(bytes, options);
+    if (this.#recent.size >= maxRecentPackets) this.#recent.clear();
+    this.#recent.set(key, decoded);
+    return decoded;
+  }
+
+  /** Returns the parts as one message, compressed if that makes it shorter. */
+  #compressed(parts: readonly Uint8Array[]): Uint8Array {
+    if (parts.reduce((sum, { length }) => sum + length, 0) < minCompressedBytes)
+      return encodePacketParts(parts);
+    const last = this.#lastCompressed;
+    if (last?.parts.length === parts.length && last.parts.every((part, at) => part === parts[at]))
+      return last.body;
+    this.#lastCompressed = { parts, body: encodePacketParts(parts, { compress: true }) };
+    return this.#lastCompressed.body;
   }
 
   #freeSpace(messageBytes: number, messageCount: number): PacketSpace {
@@ -97,7 +126,8 @@ export class PacketPort {
   #send(to: SocketAddress, parts: readonly Uint8Array[], onError?: (error: Error) => void): void {
     const { transport, settings, label } = this.#deps;
     const keyring = sendingKeys(this.#deps);
-    const bytes = encodePacketParts(parts, { keyring, label, compress: settings.compress });
+    const content = settings.compress ? [this.#compressed(parts)] : parts;
+    const bytes = encodePacketParts(content, { keyring, label });
     transport.sendPacket(to, bytes, onError);
   }
 }
