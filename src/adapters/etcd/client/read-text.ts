@@ -1,5 +1,6 @@
 import { request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
+import { createSecureContext, type SecureContext } from 'node:tls';
 import { deadline, hasExpired } from '../../../base/clock/deadline.ts';
 import { type EndpointTls, socketTls } from './connection.ts';
 import type { CallOptions } from './endpoint.ts';
@@ -7,6 +8,17 @@ import { EtcdError } from './etcd-error.ts';
 
 const maxResponseBytes = 4 * 1024 * 1024;
 const defaultTimeoutMs = 1_000;
+
+let loaded: (EndpointTls & { readonly secureContext: SecureContext }) | undefined;
+
+/** Like `socketTls`, but loads the key and certificates again only after they were renewed. */
+function reusedTls(tls: EndpointTls) {
+  const { key, ...withoutKey } = tls;
+  const { ca, certificate } = tls;
+  if (!loaded || loaded.key !== key || loaded.certificate !== certificate || loaded.ca !== ca)
+    loaded = { ...tls, secureContext: createSecureContext(socketTls(tls)) };
+  return { ...socketTls(withoutKey), secureContext: loaded.secureContext };
+}
 
 /**
  * Reads data that a member serves only to a plain GET, such as raft status or
@@ -18,11 +30,6 @@ export function readText(
   { signal, timeoutMs = defaultTimeoutMs }: CallOptions,
 ): Promise<string> {
   const timeoutSignal = deadline(timeoutMs, signal);
-  const settings = {
-    agent: false,
-    signal: timeoutSignal,
-    ...socketTls(tls),
-  };
   const send = url.startsWith('https:') ? requestHttps : requestHttp;
   return new Promise((resolve, reject) => {
     const fail = (error: Error) =>
@@ -33,6 +40,7 @@ export function readText(
           error,
         ),
       );
+    const settings = { agent: false, signal: timeoutSignal, ...(tls && reusedTls(tls)) };
     const request = send(url, settings, (response) => {
       const chunks: Buffer[] = [];
       let size = 0;

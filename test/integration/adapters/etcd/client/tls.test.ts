@@ -64,7 +64,9 @@ test('an existing endpoint uses renewed TLS files on its next call', async () =>
   const endpoint = createEtcdEndpoint(clientUrl, { ...longDeadline, tls: () => tlsFiles });
   const read = () => endpoint.linearizableRead().then(() => 'ok', String);
   expect(await read()).not.toBe('ok');
+  await expect(endpoint.metrics(longDeadline)).rejects.toMatchObject({ code: 'unavailable' });
   tlsFiles = { ca };
   expect(await read()).toBe('ok');
+  expect(await endpoint.metrics(longDeadline)).toHaveProperty('memberId');
   endpoint.close();
 });
