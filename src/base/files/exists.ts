@@ -1,8 +1,11 @@
 import { lstat, stat } from 'node:fs/promises';
 
+/** Creating an error doubles the cost of the call. Older versions of Node.js throw anyway. */
+const withoutError = { bigint: false, throwIfNoEntry: false } as const;
+
 /** Follows links. A path that cannot be examined is an error, not a missing file. */
 export function exists(path: string): Promise<boolean> {
-  return stat(path).then(() => true, falseIfMissing);
+  return stat(path, withoutError).then((info) => info !== undefined, falseIfMissing);
 }
 
 /** Like `exists`, but also true for a dangling link. */

@@ -134,8 +134,10 @@ export async function readMachineMarker(location: MarkerLocation): Promise<Machi
 
 /** Like `readMachineMarker`, with the marker's path. */
 export async function readOwnMarker(location: MarkerLocation): Promise<FoundMarker | null> {
-  const { dataDir } = location;
-  const found = await findMarker(location);
+  return refuseDamaged(await findMarker(location, await realPathOf(location.dataDir)), location);
+}
+
+async function refuseDamaged(found: FoundMarker | null, { dataDir }: MarkerLocation) {
   if (found === null || found.mark !== null || (await hasMember(dataDir))) return found;
   throw new E2dError(`The marker file ${found.path} is damaged.`, {
     code: 'E2D_MARK_DAMAGED',
@@ -144,15 +146,14 @@ export async function readOwnMarker(location: MarkerLocation): Promise<FoundMark
 }
 
 export async function markerPathOf(location: MarkerLocation): Promise<string | null> {
-  return (await findMarker(location))?.path ?? null;
+  return (await findMarker(location, await realPathOf(location.dataDir)))?.path ?? null;
 }
 
 /**
  * This is called every second, so it reads all of the machine's markers only if none matches the
- * node's own name and port.
+ * node's own name and port. `dataDir` is the real path.
  */
-async function findMarker(location: MarkerLocation): Promise<FoundMarker | null> {
-  const dataDir = await realPathOf(location.dataDir);
+async function findMarker(location: MarkerLocation, dataDir: string): Promise<FoundMarker | null> {
   const foundByName = await markersByName(location, dataDir);
   const isOwnMarker = ({ mark }: FoundMarker) => matchesPort(mark, location.peerUrl);
   const [ownMarker] = foundByName
@@ -315,9 +316,14 @@ async function readMarkersIn(directory: string): Promise<readonly FoundMarker<Ma
   return (await Promise.all(found)).flat();
 }
 
+/** The file is read for every use, but its text is mostly the same. */
+let lastParsed: { text: string; marker: MachineMarker | null } = { text: '', marker: null };
+
 /** Returns null if the marker is damaged. */
 function parseMarker(text: string): MachineMarker | null {
-  return markerSchema.safeParse(jsonOrNull(text)).data ?? null;
+  if (text !== lastParsed.text)
+    lastParsed = { text, marker: markerSchema.safeParse(jsonOrNull(text)).data ?? null };
+  return lastParsed.marker;
 }
 
 type Changes = Partial<Omit<MachineMarker, 'dataDir' | 'edition'>>;
@@ -334,7 +340,8 @@ export function writeMachineMarker(location: MarkerLocation, changes: Changes): 
 
 async function updateMarker(location: MarkerLocation, changes: Changes): Promise<string> {
   const dataDir = await realPathOf(location.dataDir);
-  const { path: previousPath = null, mark: before = null } = (await readOwnMarker(location)) ?? {};
+  const found = await refuseDamaged(await findMarker(location, dataDir), location);
+  const { path: previousPath = null, mark: before = null } = found ?? {};
   const peerUrl = before?.peerUrl ?? location.peerUrl ?? null;
   const marker: MachineMarker = { ...emptyMarker, ...before, peerUrl, ...changes, dataDir };
   if (previousPath !== null && JSON.stringify(before) === JSON.stringify(marker))
@@ -347,7 +354,7 @@ async function updateMarker(location: MarkerLocation, changes: Changes): Promise
     const next = { ...marker, isApart: isOnOtherDisk, edition: marker.edition + 1 };
     const text = `${JSON.stringify(next)}\n`;
     try {
-      await makeDirectories(directory);
+      if (path !== previousPath) await makeDirectories(directory);
       await writeFileAtomically(path, text).catch((problem) => writeInPlace(path, text, problem));
     } catch (problem) {
       // Try another disk. Without any marker, an older copy of the data could vote (S2).

@@ -113,6 +113,12 @@ export function readFields(message: Buffer): Map<number, bigint | Buffer> {
   const fields = new Map<number, bigint | Buffer>();
   let offset = 0;
   const varint = (): bigint | null => {
+    // Tags and most lengths have one byte, and need no slow BigInt arithmetic.
+    const first = message[offset] ?? 0x80;
+    if (first < 0x80) {
+      offset += 1;
+      return BigInt(first);
+    }
     let value = 0n;
     for (let shift = 0n; offset < message.length && shift < 70n; shift += 7n) {
       const byte = message.readUInt8(offset++);

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { readdir, readFile, readlink } from 'node:fs/promises';
+import { open, readdir, readFile, readlink } from 'node:fs/promises';
 
 /** Identifies a process uniquely, even across pid reuse and reboots. */
 export interface ProcessIdentity {
@@ -61,11 +61,26 @@ export async function isSameProcessAlive(process: ProcessIdentity): Promise<bool
 /** Returns a process's arguments, or null if it is gone, is not accessible, or has none. */
 export async function readCommandLine(pid: number): Promise<readonly string[] | null> {
   try {
-    const text = await readFile(`/proc/${pid}/cmdline`, 'utf8');
+    const text = await readArguments(pid);
     return text === '' ? null : text.replace(/\0$/, '').split('\0');
   } catch (error) {
     if (isProcessInaccessible(error)) return null;
     throw error;
+  }
+}
+
+/**
+ * The kernel fills the buffer unless the arguments end, so one read is usually enough. `readFile`
+ * would need two more calls and a large buffer for each process on the machine.
+ */
+async function readArguments(pid: number): Promise<string> {
+  const file = await open(`/proc/${pid}/cmdline`, 'r');
+  try {
+    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(4_000));
+    if (bytesRead < buffer.length) return buffer.toString('utf8', 0, bytesRead);
+    return Buffer.concat([buffer, await file.readFile()]).toString();
+  } finally {
+    await file.close();
   }
 }
 

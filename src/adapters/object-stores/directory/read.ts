@@ -73,6 +73,8 @@ export interface InaccessibleDirectory {
 
 interface WalkOptions {
   readonly enter: (key: string) => boolean;
+  /** Returns false for a file that the caller has no use for, which saves examining it. */
+  readonly wants: (key: string, name: string) => boolean;
   readonly closed?: (directory: InaccessibleDirectory) => void;
   /** Only keys that sort after this one are visited. */
   readonly after?: string;
@@ -90,8 +92,9 @@ const STALE_TEMPORARY_MS = 24 * 60 * 60 * 1000;
  */
 export async function* filesUnder(
   directory: string,
-  { enter, closed, after = '', below = '' }: WalkOptions,
+  options: WalkOptions,
 ): AsyncGenerator<FoundFile> {
+  const { enter, wants, closed, after = '', below = '' } = options;
   const names = await ignoreMissing(readdir(join(directory, below)), below !== '').catch(
     (error) => {
       if (below === '' || closed === undefined || !isForbidden(error)) throw error;
@@ -102,16 +105,18 @@ export async function* filesUnder(
   for (const name of names ?? []) {
     const key = below === '' ? name : `${below}/${name}`;
     if (`${key}/` < after && !after.startsWith(`${key}/`)) continue;
+    const isWanted = key > after && wants(key, name);
+    if (!isWanted && !enter(key)) continue;
     const info = await ignoreMissing(lstat(join(directory, key)), true);
     if (info?.isDirectory() && isKeyPart(name) && enter(key)) {
-      yield* filesUnder(directory, { enter, ...(closed && { closed }), after, below: key });
+      yield* filesUnder(directory, { ...options, below: key });
     }
-    if (info?.isFile() && key > after)
+    if (info?.isFile() && isWanted)
       yield { key, name, sizeBytes: info.size, modifiedMs: info.mtimeMs };
   }
 }
 
-export function isTemporary({ name }: FoundFile): boolean {
+export function isTemporary(name: string): boolean {
   return name.startsWith(TEMPORARY_PREFIX);
 }
 

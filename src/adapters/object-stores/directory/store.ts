@@ -89,14 +89,14 @@ class FileStore implements ObjectStore {
       const isExcluded = (key: string) => except !== undefined && key.startsWith(except);
       const enter = (key: string) =>
         (`${key}/`.startsWith(prefix) || prefix.startsWith(`${key}/`)) && !isExcluded(`${key}/`);
+      const wants = (key: string, name: string) =>
+        isTemporary(name) || (isKeyPart(name) && key.startsWith(prefix) && !isExcluded(key));
       const closed = (found: InaccessibleDirectory) => objects.push({ ...found, sizeBytes: 0 });
-      for await (const file of filesUnder(root.directory, { enter, closed, after })) {
+      for await (const file of filesUnder(root.directory, { enter, wants, closed, after })) {
         signal.throwIfAborted();
         const { key, name, sizeBytes } = file;
-        if (isTemporary(file)) temporary.push(file);
-        else if (isKeyPart(name) && key.startsWith(prefix) && !isExcluded(key)) {
-          objects.push({ key, sizeBytes });
-        }
+        if (isTemporary(name)) temporary.push(file);
+        else objects.push({ key, sizeBytes });
       }
       this.#temporary = temporary;
       await this.#checkSameMount(root);

@@ -5,7 +5,7 @@ import {
   type MachineMarker,
   type MarkerLocation,
   markerPathOf,
-  readMachineMarker,
+  readOwnMarker,
   writeMachineMarker,
 } from '../../disk/machine-marker.ts';
 
@@ -21,10 +21,18 @@ export interface StoreRecord {
 
 /** Keeps the record in the machine's marker file. */
 export function storeRecordAt(location: MarkerLocation): StoreRecord {
+  // Each listing reads the record, and then asks for its path only to prepare a message.
+  let lastPath: string | undefined;
   return {
-    read: async () => (await readMachineMarker(location))?.store ?? null,
-    write: (store) => writeMachineMarker(location, { store }),
-    path: () => markerPathOf(location),
+    async read() {
+      const found = await readOwnMarker(location);
+      lastPath = found?.path;
+      return found?.mark?.store ?? null;
+    },
+    async write(store) {
+      lastPath = await writeMachineMarker(location, { store });
+    },
+    path: async () => lastPath ?? markerPathOf(location),
     async missingMount(url) {
       const [, path] = /^file:\/\/(\/.*)$/s.exec(url) ?? [];
       if (path === undefined) return null;
