@@ -8,7 +8,6 @@ import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promise
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { rolldown } from 'rolldown';
-import { parseAst } from 'rolldown/parseAst';
 
 const root = import.meta.dirname;
 const folder = join(root, 'dist/src/cli');
@@ -117,26 +116,11 @@ const withoutReflection = {
 /**
  * In Node.js 20, `{ ...a, b }` gives every result a hidden class of its own. That slows it, and
  * all code that reads the result. `{ ...null, ...a, b }` means the same, without that cost. This
- * runs after the minifier, which would remove `...null`. The brace is the last character of its
- * line there, so the source map stays valid.
+ * runs after the minifier, which would remove `...null`. Its output has each property on a line of
+ * its own, indented with tabs, which no string in the sources is. The source map stays valid.
  */
 function shareHiddenClasses(/** @type {string} */ code) {
-  /** @type {number[]} */
-  const cuts = [];
-  /** @type {unknown[]} */
-  const pending = [parseAst(code, { sourceType: 'commonjs' })];
-  while (pending.length > 0) {
-    const node = /** @type {import('rolldown/utils').ESTree.Node} */ (pending.pop());
-    if (node.type === 'ObjectExpression' && node.properties.length > 1) {
-      if (code[node.start] !== '{') throw new Error(`No object starts at offset ${node.start}`);
-      if (node.properties[0]?.type === 'SpreadElement') cuts.push(node.start + 1);
-    }
-    for (const child of Object.values(node)) {
-      if (typeof child === 'object' && child !== null) pending.push(child);
-    }
-  }
-  cuts.sort((a, b) => a - b);
-  return [0, ...cuts].map((start, at) => code.slice(start, cuts[at])).join(' ...null,');
+  return code.replace(/\{(?=\n\t+\.\.\.)/g, '{ ...null,');
 }
 
 /** The commit that identifies this build in the event log, or null if git is unavailable. */
@@ -178,6 +162,8 @@ async function bundle() {
     platform: 'node',
     tsconfig: false,
     resolve: {
+      // The bundle names its modules, and must be the same if `node_modules` is a link.
+      symlinks: false,
       alias: {
         // The build that RxJS exports for Node.js cannot be tree-shaken.
         rxjs: join(root, 'node_modules/rxjs/dist/esm/index.js'),
@@ -211,7 +197,7 @@ async function bundle() {
   );
 }
 
-/** Chunks that hold only dependencies keep their spreads, because parsing them takes long. */
+/** Chunks that hold only dependencies keep their spreads. */
 function finalCode(/** @type {import('rolldown').OutputChunk} */ { code, moduleIds }) {
   const hasOwnCode = moduleIds.some((id) => id.endsWith('.ts'));
   return hasOwnCode ? shareHiddenClasses(ascii(code)) : ascii(code);
