@@ -11,6 +11,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { projectRoot } from '../../../src/packaging/project.ts';
 import { processesIn } from '../../../src/tools/playground/processes.ts';
 import { startClusterAndWrite } from './installed-node.ts';
 import { copyProject } from './project-copy.ts';
@@ -19,13 +20,11 @@ import { copyProject } from './project-copy.ts';
 const requiredCommands = ['sh', 'mkdir', 'tail', 'tar', 'gzip', 'sync', 'mv', 'rm'];
 
 let builds: string;
-let project: string;
-/** The first build, which both tests use. */
+/** The file that is packed from the project's own `dist/`. */
 let file: string;
 
-function build(name: string): string {
+function pack(project: string, name: string): string {
   const target = join(builds, name);
-  execFileSync(process.execPath, [join(project, 'build.js')]);
   const builder = [join(project, 'src/packaging/binary.ts'), target];
   // gzip's default level would take most of the build's time.
   const env = { ...process.env, GZIP: '-1' };
@@ -35,15 +34,19 @@ function build(name: string): string {
 
 beforeAll(() => {
   builds = mkdtempSync(join(tmpdir(), 'e2d-builds-'));
-  project = copyProject(builds);
-  file = build('e2d');
+  file = pack(projectRoot, 'e2d');
 });
 
 afterAll(() => rmSync(builds, { recursive: true }));
 
 test('the single-file build is reproducible, and its SBOM lists Node.js and etcd', () => {
+  const version = [join(projectRoot, 'dist/src/cli/main.js'), 'version', '--json'];
+  const { commit } = JSON.parse(execFileSync(process.execPath, version, { encoding: 'utf8' }));
+  const copy = copyProject(builds);
+  const env = { ...process.env, REVISION: commit ?? '' };
+  execFileSync(process.execPath, [join(copy, 'build.js')], { env });
   const checksumOf = (path: string) => readFileSync(`${path}.sha256`, 'utf8').slice(0, 64);
-  expect(checksumOf(build('again'))).toBe(checksumOf(file));
+  expect(checksumOf(pack(copy, 'again'))).toBe(checksumOf(file));
   const { components } = JSON.parse(readFileSync(`${file}.cdx.json`, 'utf8'));
   const node = { name: 'node', version: process.versions.node };
   expect(components.slice(-2)).toMatchObject([

@@ -51,9 +51,9 @@ beforeAll(() => {
   checkout = copyProject(directory);
   gitUrl = `git+file://${checkout}`;
   run(checkout, 'git', 'init');
-  run(checkout, 'git', 'add', '.');
+  run(checkout, 'git', '-c', 'core.compression=0', 'add', '.');
   const identity = ['user.name=Test', 'user.email=test@example.com', 'commit.gpgsign=false'];
-  run(checkout, 'git', ...identity.flatMap((one) => ['-c', one]), 'commit', '--message', 'Test');
+  run(checkout, 'git', ...identity.flatMap((one) => ['-c', one]), 'commit', '-qm', 'Test');
   // The copy shares the project's packages, so "npm pack" must not have to install them again.
   run(checkout, process.execPath, 'is-installed.js');
   writeFiles(checkout, {
@@ -116,7 +116,7 @@ describe('the tarball from npm pack', { timeout }, () => {
     const flags = ['--strict', '--module', 'nodenext', '--target', 'es2022', '--types', 'node'];
     const tsc = join(projectRoot, 'node_modules/.bin/tsc');
     const sources = [full, small].map((app) => join(app, 'app.ts'));
-    const compiled = spawnSync(tsc, [...flags, ...sources], {
+    const compiled = spawnSync(tsc, [...flags, '--skipDefaultLibCheck', ...sources], {
       cwd: full,
       encoding: 'utf8',
       timeout,
