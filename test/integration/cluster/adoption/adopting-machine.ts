@@ -5,13 +5,29 @@ import { waitUntil } from '../../../support/wait-until.ts';
 const project = resolve(import.meta.dirname, '../../../..');
 const etcdBinDir = `${process.env['E2D_ETCD_BIN_DIR']}`;
 
-/** Records each write that etcd acknowledges. It pauses because each write starts a process. */
-const writer = `#!/bin/bash
-echo $$ > /run/writer.pid
-for ((i = 1; ; i += 1)); do
-  etcdctl --command-timeout 5s put "/written/$i" "$i" && echo "$i" >> /run/acknowledged
-  sleep 0.3
-done
+/**
+ * Writes to each member in turn, and records each write that etcd acknowledges. It reads etcdctl's
+ * variables, but keeps its connections: a process and TLS handshakes for each write cost too much.
+ */
+const writer = `#!/usr/bin/env node
+const { appendFileSync, readFileSync, writeFileSync } = require('node:fs');
+const [ca, cert, key] = ['CACERT', 'CERT', 'KEY']
+  .map((name) => process.env['ETCDCTL_' + name])
+  .map((path) => path && readFileSync(path));
+const { request } = require(ca ? 'node:https' : 'node:http');
+const endpoints = process.env.ETCDCTL_ENDPOINTS.split(',');
+function write(number) {
+  const url = endpoints[number % endpoints.length] + '/v3/kv/put';
+  request(url, { method: 'POST', ca, cert, key, signal: AbortSignal.timeout(5000) })
+    .on('response', (response) => {
+      if (response.resume().statusCode === 200) appendFileSync('/run/acknowledged', number + '\\n');
+    })
+    .on('error', () => {})
+    .on('close', () => setTimeout(write, 200, number + 1))
+    .end(JSON.stringify({ key: btoa('/written/' + number), value: btoa(number) }));
+}
+writeFileSync('/run/writer.pid', String(process.pid));
+write(1);
 `;
 
 /** A machine running systemd, with e2d and its service installed as an administrator would. */

@@ -10,8 +10,6 @@ const pki = '/etc/kubernetes/pki/etcd';
 function etcdctlEnv(port: number, directory: string): string {
   const endpoints = nodes.map(({ host }) => `https://${host}:${port}`).join();
   return [
-    // The writer starts etcdctl for each write, and these make that cheaper.
-    'GOMAXPROCS=1 GOGC=off',
     `ETCDCTL_ENDPOINTS=${endpoints} ETCDCTL_CACERT=${directory}/ca.crt`,
     `ETCDCTL_CERT=${directory}/n1.crt ETCDCTL_KEY=${directory}/n1.key`,
   ].join(' ');

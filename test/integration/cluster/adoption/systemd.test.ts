@@ -7,7 +7,7 @@ const blocker = bootBlocker();
 const hosts = { n1: '127.0.0.11', n2: '127.0.0.12', n3: '127.0.0.13' };
 const names = Object.keys(hosts) as (keyof typeof hosts)[];
 const endpointsEnv = `ETCDCTL_ENDPOINTS=${Object.values(hosts)
-  .map((host) => `${host}:2379`)
+  .map((host) => `http://${host}:2379`)
   .join()}`;
 const cluster = names.map((name) => `${name}=http://${hosts[name]}:2380`).join();
 
@@ -59,7 +59,7 @@ describe.skipIf(blocker !== null)(`etcd below systemd (${blocker ?? 'real'})`, (
       await machine.run(`cat > /etc/systemd/system/etcd-${name}.service`, unitOf(name));
     }
     await machine.run('systemctl enable --now etcd-n1 etcd-n2 etcd-n3');
-    await machine.startWriter(`GOMAXPROCS=1 GOGC=off ${endpointsEnv}`);
+    await machine.startWriter(endpointsEnv);
   });
 
   afterAll(() => machine.end());
