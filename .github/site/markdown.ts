@@ -18,11 +18,24 @@ export function markdownOptions(site: Site): MarkdownOptions {
       rewriteLinks(md, site);
       breakCodeBetweenWords(md);
       labelTableCells(md);
-      // Without v-pre, Vue would evaluate text such as {{ .Values }}.
-      const render = md.renderer.render.bind(md.renderer);
-      md.renderer.render = (...args) => `<div v-pre>${render(...args)}</div>`;
+      passToVueAsString(md);
     },
   };
+}
+
+/** As a template, a page would be slow to compile, and Vue would evaluate {{ .Values }} in it. */
+function passToVueAsString(md: MarkdownRenderer): void {
+  const render = md.renderer.render.bind(md.renderer);
+  md.renderer.render = (tokens, options, env) => {
+    const html = render(tokens, options, env);
+    if (env.isForSearch) return html;
+    return `<div v-html="${md.utils.escapeHtml(JSON.stringify(html))}"></div>`;
+  };
+}
+
+/** The search index needs no syntax highlighting, so this drops the language of code blocks. */
+export function renderForSearch(markdown: string, env: MarkdownEnv, md: MarkdownRenderer): string {
+  return md.render(markdown.replace(/^( *```)\w+$/gm, '$1'), { ...env, isForSearch: true });
 }
 
 function githubAnchorOf(heading: string): string {

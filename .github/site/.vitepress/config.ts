@@ -1,5 +1,5 @@
 import { type DefaultTheme, defineConfig } from 'vitepress';
-import { markdownOptions } from '../markdown.ts';
+import { markdownOptions, renderForSearch } from '../markdown.ts';
 import { type Entry, readNavigation } from '../navigation.ts';
 import { type Site, sitePathOf } from '../site.ts';
 
@@ -27,9 +27,18 @@ export default defineConfig({
   head: [['link', { rel: 'icon', href: 'data:,' }]],
   metaChunk: true,
   markdown: markdownOptions(site),
-  vue: { template: { transformAssetUrls: false } },
-  // The search index is one large chunk, which is loaded only when somebody searches.
-  vite: { build: { chunkSizeWarningLimit: 2000 } },
+  vite: {
+    // The search index is one large chunk, which is loaded only when somebody searches.
+    build: { chunkSizeWarningLimit: 2000 },
+    plugins: [
+      {
+        // The server bundle runs once, during the build, so its size does not matter.
+        name: 'whole-server-bundle',
+        apply: (_config, { isSsrBuild }) => isSsrBuild === true,
+        config: () => ({ build: { rollupOptions: { treeshake: false } } }),
+      },
+    ],
+  },
   themeConfig: {
     nav: [
       { text: `Built from ${shortRef}`, link: `${site.repository}/tree/${site.ref}` },
@@ -43,6 +52,7 @@ export default defineConfig({
       provider: 'local',
       options: {
         detailedView: true,
+        _render: renderForSearch,
         miniSearch: {
           // These functions are copied to the browser as text, so they must not use variables.
           searchOptions: {
