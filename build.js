@@ -306,7 +306,7 @@ import { createRequire } from 'node:module';
 createRequire(import.meta.url)('./code-cache.cjs').load('main.cjs');
 `;
 
-const lazyChunk = /^(backup|backup-common|etcd-client)-.{8}\.cjs$/;
+const lazyChunk = /^(authority|backup|backup-common|etcd-client|short-commands)-.{8}\.cjs$/;
 
 /** Runs the startup code that needs no etcd, and saves V8's code cache. */
 const warmUp = (/** @type {readonly string[]} */ names) => `

@@ -71,7 +71,7 @@ function readCodeCache(filename: string): Buffer | null {
 }
 
 /** A smaller file compiles quickly. */
-const smallestCachedBytes = 50_000;
+const smallestCachedBytes = 2_000;
 
 /** Writes a code cache next to each loaded file. It covers every function that has run so far. */
 export function keepCode(): void {
