@@ -4,6 +4,9 @@ import { processTerminal } from './output/terminal.ts';
 import { runCli } from './run-cli.ts';
 
 process.emitWarning = withoutKnownWarnings(process.emitWarning);
+// zod would generate code for each schema, which costs more than most of them ever spend parsing.
+// This is its way to be configured before it loads, and short commands never load it.
+Object.assign(globalThis, { __zod_globalConfig: { jitless: true } });
 
 const [, program = '', ...given] = process.argv;
 // A symlink with this name replaces etcd-manager-ctl.
