@@ -47,7 +47,8 @@ async function dispatch(args: readonly string[], terminal: Terminal): Promise<nu
   if (first === undefined && args.join() === '-v') return dispatch(['version'], terminal);
   if (first === undefined) return showHelp([], terminal);
   const cli = cac('e2d');
-  for (const command of commands) {
+  const command = findCommand(rest) ?? commands.find(({ words }) => words.join(' ') === first);
+  if (command !== undefined) {
     cli
       .command(command.words.join(' '), command.summary)
       .action(() =>
@@ -55,7 +56,7 @@ async function dispatch(args: readonly string[], terminal: Terminal): Promise<nu
       );
   }
   // Pass only the command words to cac, because it would turn a value like 007 into the number 7.
-  cli.parse(['node', 'e2d', findCommand(rest)?.words.join(' ') ?? first], { run: false });
+  cli.parse(['node', 'e2d', command?.words.join(' ') ?? first], { run: false });
   if (cli.matchedCommand !== undefined) return cli.runMatchedCommand();
   if (args.some((arg) => helpSwitch.test(arg))) return showHelp(rest, terminal);
   throw unknownCommandError(rest);

@@ -13,7 +13,7 @@ const units: readonly (readonly [RegExp, number])[] = [
   [/^(y|yrs?|years?)$/i, 365 * dayMs],
 ];
 const maxTextLength = 200;
-const partPattern = /(\d+(?:\.\d*)?|\.\d+) *(\p{L}+) */guy;
+const partPattern = /(\d+(?:\.\d*)?|\.\d+) *([^\d. ]+) */gy;
 
 /**
  * Parses Go's duration syntax (`30s`, `1h30m`, `1.5s`), extended with days, weeks, 365-day years,

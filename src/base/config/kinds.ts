@@ -35,7 +35,8 @@ export function mustBe(kind: Kind<unknown>, given: string): string {
 /** The longest duration allowed, in milliseconds: Node's timers cannot wait much longer. */
 const maxDurationMs = 576 * 3_600_000;
 export const maxAgeMs = 100 * 365 * 24 * 3_600_000;
-const noControlCharacters = /^\P{Cc}+$/u;
+/** The same as `\P{Cc}`, which is slow to compile. */
+const noControlCharacters = /^[ -~\u00a0-\uffff]+$/;
 
 export const text: Kind<string> = {
   allowed: 'text without control characters',

@@ -153,7 +153,9 @@ function describeChangeLog(changes: ChangesReport | undefined): readonly string[
   const { ended, monthly } = changes;
   const earliest = describeEarliestPoint(changes);
   if (ended !== null) return [`the change log restarts from a new snapshot: ${ended}`];
-  const cost = `${monthly.requests.toLocaleString('en')} requests and ${formatSize(monthly.bytes)}`;
+  // The first `toLocaleString` of a process takes 25 ms.
+  const requests = String(monthly.requests).replace(/\B(?=(\d{3})+$)/g, ',');
+  const cost = `${requests} requests and ${formatSize(monthly.bytes)}`;
   return [
     ...(earliest === null ? [] : [`restorable from ${earliest}`]),
     `continuous backup needs ${cost} a month at the rate of the last hour`,

@@ -26,7 +26,7 @@ export interface WatchResponse {
 }
 
 const deletion = 1;
-const emptyPair = decodeMessage('KeyValue', Buffer.alloc(0));
+const emptyPair = () => decodeMessage('KeyValue', Buffer.alloc(0));
 
 /** Encodes a request for the events from a revision on. `prefix` must end in a slash. */
 export function encodeWatch(
@@ -58,7 +58,9 @@ export function decodeWatchAnswer(message: Buffer): WatchResponse {
   }
   return {
     revision: response.header?.revision.toNumber() ?? 0,
-    events: response.events.map(({ type, pair }) => eventOf(type === deletion, pair ?? emptyPair)),
+    events: response.events.map(({ type, pair }) =>
+      eventOf(type === deletion, pair ?? emptyPair()),
+    ),
     isPartial: response.fragment,
   };
 }
