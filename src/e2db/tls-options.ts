@@ -1,5 +1,5 @@
 import { createPrivateKey } from 'node:crypto';
-import tls, { type SecureContextOptions } from 'node:tls';
+import type { SecureContextOptions } from 'node:tls';
 
 /** The contents of PEM files. Without `ca`, the default CAs of Node.js are trusted. */
 interface PemFiles {
@@ -13,6 +13,8 @@ interface PemFiles {
  * this file too. It lives here because e2db must not depend on the daemon.
  */
 export function tlsOptionsLikeEtcd({ ca, cert, key }: PemFiles): SecureContextOptions {
+  // Every command imports this file, and loading TLS is slow.
+  const tls = process.getBuiltinModule('node:tls');
   return {
     ca,
     cert,

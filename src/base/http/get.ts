@@ -1,6 +1,6 @@
-import { type IncomingMessage, request as requestHttp } from 'node:http';
-import { type RequestOptions, request as requestHttps } from 'node:https';
-import { checkServerIdentity } from 'node:tls';
+import type { IncomingMessage } from 'node:http';
+import type { RequestOptions } from 'node:https';
+import { loadHttp, loadHttps, loadTls } from './network-modules.ts';
 import { type HttpProxy, hostOf, proxyFor } from './proxy.ts';
 
 export interface GetOptions {
@@ -32,7 +32,7 @@ export async function httpGet(url: URL, options: GetOptions): Promise<IncomingMe
   const { headers, env, signal } = options;
   const proxy = proxyFor(url, env);
   const route = proxy === null ? { agent: false } : await tunnelTo(url, proxy, signal);
-  const send = url.protocol === 'https:' ? requestHttps : requestHttp;
+  const send = url.protocol === 'https:' ? loadHttps().request : loadHttp().request;
   return new Promise((resolve, reject) => {
     const request = send(url, { ...route, signal, headers: { 'user-agent': 'e2d', ...headers } });
     // The agent presents the proxy's refusal as the server's response, but TLS did not protect it.
@@ -51,6 +51,7 @@ async function tunnelTo(url: URL, proxy: HttpProxy, signal: AbortSignal): Promis
     // Aborting the request alone would not close a connection that waits for the proxy's answer.
     agent: new HttpsProxyAgent(proxy.url, { headers, signal }),
     // For an IP address, the agent would compare the certificate with the proxy's name.
-    checkServerIdentity: (_, certificate) => checkServerIdentity(hostOf(url), certificate),
+    checkServerIdentity: (_, certificate) =>
+      loadTls().checkServerIdentity(hostOf(url), certificate),
   };
 }

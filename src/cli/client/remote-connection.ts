@@ -1,7 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { connect, type TLSSocket } from 'node:tls';
+import type { TLSSocket } from 'node:tls';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { loadTls } from '../../base/http/network-modules.ts';
 import { tlsOptionsLikeEtcd } from '../../e2db/tls-options.ts';
 import type { RemoteNode } from './remote-node.ts';
 
@@ -14,7 +15,7 @@ export function connectTo({ host, port, ca, certificate, key }: RemoteNode): TLS
   try {
     // If the CA file held no certificate, Node.js would trust every public CA instead.
     new X509Certificate(ca);
-    return connect({
+    return loadTls().connect({
       host,
       port,
       ...tlsOptions,

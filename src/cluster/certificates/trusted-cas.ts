@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto';
-import { request } from 'node:https';
-import { type DetailedPeerCertificate, TLSSocket } from 'node:tls';
+import type { DetailedPeerCertificate } from 'node:tls';
 import type { Member } from '../../../machines/facts.ts';
 import type { TrustReport } from '../../../machines/membership/refuse-restart.ts';
 import { checkCertificate } from '../../adapters/x509/examine.ts';
@@ -13,6 +12,7 @@ import type { KeyPairFiles, TlsFiles } from '../../base/config/node-config.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
 import { toPem } from '../../base/files/pem-file.ts';
 import { readBytes } from '../../base/files/text.ts';
+import { loadHttps, loadTls } from '../../base/http/network-modules.ts';
 import { tlsOptionsLikeEtcd } from '../../e2db/tls-options.ts';
 
 /**
@@ -172,7 +172,7 @@ function dial(
   return new Promise((done) => {
     let caCertificates: readonly string[] | null = null;
     const options = { host, port, path: '/version', agent: false, signal };
-    const httpRequest = request({
+    const httpRequest = loadHttps().request({
       ...options,
       ...tlsOptionsLikeEtcd(files),
       timeout: dialTimeoutMs,
@@ -190,7 +190,7 @@ function dial(
       httpRequest.destroy();
     };
     httpRequest.once('socket', (socket) => {
-      if (!(socket instanceof TLSSocket)) return;
+      if (!(socket instanceof loadTls().TLSSocket)) return;
       socket.on('keylog', () => {
         caCertificates ??= validatingCas(socket.getPeerCertificate(true), {
           ca: credentials.ca,

@@ -1,6 +1,5 @@
 import { once } from 'node:events';
-import { get as httpGet, type IncomingMessage } from 'node:http';
-import { get as httpsGet } from 'node:https';
+import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
 import type { MemberProbe } from '../../../machines/lifecycle/reset.ts';
 import { readTlsFile } from '../../adapters/x509/read-tls-file.ts';
@@ -8,6 +7,7 @@ import { deadline, hasExpired } from '../../base/clock/deadline.ts';
 import type { TlsFiles } from '../../base/config/node-config.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
 import { jsonOrNull } from '../../base/errors/json-or-null.ts';
+import { loadHttp, loadHttps } from '../../base/http/network-modules.ts';
 import { tlsOptionsLikeEtcd } from '../../e2db/tls-options.ts';
 
 const timeoutMs = 5_000;
@@ -34,8 +34,8 @@ export async function probeMember(
   const options = { agent: false, signal: deadline(timeoutMs, signal) };
   const request =
     url.protocol === 'https:'
-      ? httpsGet(url, { ...options, ...(await credentialsOf(tls)) })
-      : httpGet(url, options);
+      ? loadHttps().get(url, { ...options, ...(await credentialsOf(tls)) })
+      : loadHttp().get(url, options);
   let isConnected = false;
   request.once('socket', (socket) =>
     socket.once('connect', () => {

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { checkServerIdentity, type PeerCertificate, rootCertificates } from 'node:tls';
+import type { PeerCertificate } from 'node:tls';
 import type { CallOptions as GrpcCallOptions, Interceptor } from '@grpc/grpc-js';
 import type { Etcd3, IResponseHeader } from 'etcd3';
 import type { DataOwner } from '../../../../machines/disk-facts.ts';
@@ -7,6 +7,7 @@ import type { ClusterId } from '../../../../machines/facts.ts';
 import { subscribe } from '../../../base/clock/deadline.ts';
 import { hostOf } from '../../../base/config/host-of.ts';
 import type { EtcdLogin } from '../../../base/config/node-config.ts';
+import { loadTls } from '../../../base/http/network-modules.ts';
 import { tlsOptionsLikeEtcd } from '../../../e2db/tls-options.ts';
 import { idFromWire } from './decode.ts';
 import type { CallOptions } from './endpoint.ts';
@@ -90,7 +91,7 @@ export function socketTls(tls: EndpointTls | undefined) {
     // RFC 6066 forbids an IP address as the TLS server name.
     ...(isIP(servername) === 0 && { servername }),
     checkServerIdentity: (_: string, peer: PeerCertificate) =>
-      checkServerIdentity(servername, peer),
+      loadTls().checkServerIdentity(servername, peer),
   };
 }
 
@@ -354,7 +355,7 @@ function credentialsOf(tls: EndpointTls | undefined) {
   const { ca, certificate, key } = tls;
   return {
     credentials: {
-      rootCertificate: ca ?? Buffer.from(rootCertificates.join('\n')),
+      rootCertificate: ca ?? Buffer.from(loadTls().rootCertificates.join('\n')),
       ...(key === undefined ? {} : { privateKey: key }),
       ...(certificate === undefined ? {} : { certChain: certificate }),
     },

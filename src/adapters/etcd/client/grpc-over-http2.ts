@@ -1,11 +1,11 @@
-import {
-  type ClientHttp2Session,
-  type ClientHttp2Stream,
-  connect,
-  type IncomingHttpHeaders,
-  type OutgoingHttpHeaders,
+import type {
+  ClientHttp2Session,
+  ClientHttp2Stream,
+  IncomingHttpHeaders,
+  OutgoingHttpHeaders,
 } from 'node:http2';
 import { connect as dialSocket } from 'node:net';
+import { loadHttp2 } from '../../../base/http/network-modules.ts';
 import { type EndpointTls, socketTls } from './connection.ts';
 import type { EtcdError } from './etcd-error.ts';
 import { errorOfGrpcStatus } from './grpc-status.ts';
@@ -36,7 +36,7 @@ export interface Dialling {
  */
 export function dialHttp2(url: string, tls: EndpointTls | undefined): ClientHttp2Session {
   const [, socket] = /^unix:(.*)$/s.exec(url) ?? [];
-  const session = connect(socket === undefined ? url : 'http://localhost', {
+  const session = loadHttp2().connect(socket === undefined ? url : 'http://localhost', {
     settings: { enablePush: false, initialWindowSize: windowBytes },
     ...(socket === undefined ? {} : { createConnection: () => dialSocket(socket) }),
     ...socketTls(tls),
