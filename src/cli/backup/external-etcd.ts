@@ -1,5 +1,4 @@
 import { resolve } from 'node:path';
-import { createSecureContext } from 'node:tls';
 import {
   type ConnectionOptions,
   type EndpointTls,
@@ -11,6 +10,7 @@ import { decideLogin } from '../../base/config/etcd-login.ts';
 import type { EtcdLogin } from '../../base/config/node-config.ts';
 import { createFindings } from '../../base/config/raw-values.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { loadTls } from '../../base/http/network-modules.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag, helpOf, usageError } from '../own-flags.ts';
 import type { Session } from '../session.ts';
@@ -71,7 +71,7 @@ const callTimeoutMs = 5_000;
 /** Every connection would otherwise fail with an OpenSSL error that names no file. */
 function checkKeyPair(tls: EndpointTls, paths: Readonly<Record<'certificate' | 'key', string>>) {
   try {
-    createSecureContext(socketTls(tls));
+    loadTls().createSecureContext(socketTls(tls));
   } catch (cause) {
     const reason = textOf(cause).split(':').at(-1);
     const files = `the certificate ${paths.certificate} with the key ${paths.key}`;

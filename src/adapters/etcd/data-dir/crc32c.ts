@@ -2,16 +2,21 @@
  * Node.js has only the IEEE polynomial, and etcd uses Castagnoli's. Row N of the table is for a
  * byte that N more bytes follow, so that sixteen bytes can be added at once.
  */
-const table = new Int32Array(16 * 256);
-for (let byte = 0; byte < 256; byte += 1) {
-  let value = byte;
-  for (let bit = 0; bit < 8; bit += 1) value = (value >>> 1) ^ (value & 1 ? 0x82f63b78 : 0);
-  table[byte] = value;
+function createTable(): Int32Array {
+  const rows = new Int32Array(16 * 256);
+  for (let byte = 0; byte < 256; byte += 1) {
+    let value = byte;
+    for (let bit = 0; bit < 8; bit += 1) value = (value >>> 1) ^ (value & 1 ? 0x82f63b78 : 0);
+    rows[byte] = value;
+  }
+  for (let index = 256; index < rows.length; index += 1) {
+    const above = rows[index - 256] ?? 0;
+    rows[index] = (above >>> 8) ^ (rows[above & 0xff] ?? 0);
+  }
+  return rows;
 }
-for (let index = 256; index < table.length; index += 1) {
-  const above = table[index - 256] ?? 0;
-  table[index] = (above >>> 8) ^ (table[above & 0xff] ?? 0);
-}
+
+const table = createTable();
 
 export function crc32c(bytes: Uint8Array, before: number): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
