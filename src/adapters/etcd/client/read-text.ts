@@ -1,7 +1,6 @@
-import { request as requestHttp } from 'node:http';
-import { request as requestHttps } from 'node:https';
-import { createSecureContext, type SecureContext } from 'node:tls';
+import type { SecureContext } from 'node:tls';
 import { deadline, hasExpired } from '../../../base/clock/deadline.ts';
+import { loadHttp, loadHttps, loadTls } from '../../../base/http/network-modules.ts';
 import { type EndpointTls, socketTls } from './connection.ts';
 import type { CallOptions } from './endpoint.ts';
 import { EtcdError } from './etcd-error.ts';
@@ -16,7 +15,7 @@ function reusedTls(tls: EndpointTls) {
   const { key, ...withoutKey } = tls;
   const { ca, certificate } = tls;
   if (!loaded || loaded.key !== key || loaded.certificate !== certificate || loaded.ca !== ca)
-    loaded = { ...tls, secureContext: createSecureContext(socketTls(tls)) };
+    loaded = { ...tls, secureContext: loadTls().createSecureContext(socketTls(tls)) };
   return { ...socketTls(withoutKey), secureContext: loaded.secureContext };
 }
 
@@ -30,7 +29,7 @@ export function readText(
   { signal, timeoutMs = defaultTimeoutMs }: CallOptions,
 ): Promise<string> {
   const timeoutSignal = deadline(timeoutMs, signal);
-  const send = url.startsWith('https:') ? requestHttps : requestHttp;
+  const send = url.startsWith('https:') ? loadHttps().request : loadHttp().request;
   return new Promise((resolve, reject) => {
     const fail = (error: Error) =>
       reject(
