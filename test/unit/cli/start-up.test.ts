@@ -31,3 +31,11 @@ test('reading a config file loads yaml but not zod', () => {
   expect(loaded).toContain('yaml');
   expect(loaded).not.toContain('zod');
 });
+
+test.each(['main.ts', 'status/status.ts', 'snapshot/list.ts', 'restore/recover.ts'])(
+  '%s loads TLS only on first use',
+  (file) => {
+    const loaded = [...loadedBy(cli + file)];
+    expect(loaded.filter((name) => /^node:(tls|https|http2)$/.test(name))).toEqual([]);
+  },
+);
