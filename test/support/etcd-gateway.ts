@@ -136,10 +136,9 @@ export class EtcdGateway {
   #post(path: string, body: Json, timeoutMs = this.#timeoutMs ?? underLoad(1_500)): Promise<Json> {
     return new Promise((resolve, reject) => {
       const request = this.#scheme === 'http' ? overHttp : overHttps;
-      const signal = AbortSignal.timeout(timeoutMs);
       const req = request(
         `${this.#scheme}://${this.endpoint}${path}`,
-        { method: 'POST', agent: this.#agent, headers: this.#headers, signal },
+        { method: 'POST', agent: this.#agent, headers: this.#headers },
         (res) => {
           const chunks: Buffer[] = [];
           res.on('data', (chunk: Buffer) => chunks.push(chunk));
@@ -151,6 +150,10 @@ export class EtcdGateway {
           });
         },
       );
+      // `AbortSignal.timeout` would also fire, and build an error, after each successful request.
+      const abort = () => req.destroy(new Error(`aborted after ${timeoutMs} ms`));
+      const deadline = setTimeout(abort, timeoutMs);
+      req.on('close', () => clearTimeout(deadline));
       req.on('error', (error) => reject(new Error(`${this.endpoint}${path}: ${error.message}`)));
       req.end(JSON.stringify(body));
     });

@@ -6,6 +6,8 @@ import { syncBuiltinESMExports } from 'node:module';
 const armed = process.env.KILL_SWITCH_FILE;
 
 function consider(text) {
+  // This runs at every step, and a failed read is far slower than this check.
+  if (!fs.existsSync(armed)) return;
   let pattern;
   try {
     pattern = fs.readFileSync(armed, 'utf8');

@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { readdir, readFile } from 'node:fs/promises';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
@@ -115,33 +114,37 @@ export function testStoreAt(
   path: string,
   flags: readonly string[],
 ): BackupStoreView {
-  return new BackupStoreView({ url: `file://${path}` }, flags, (isWanted) =>
+  return new BackupStoreView({ url: `file://${path}` }, flags, async (isWanted) =>
     filesIn(directory, isWanted),
   );
 }
 
-/** Reads one directory at a time, because a running cluster may delete one meanwhile. */
-async function filesIn(directory: string, isWanted = anyKey): Promise<Objects> {
-  const filesBelow = async (path: string): Promise<(readonly [string, Buffer])[]> => {
-    const entries = await nullIfMissing(readdir(path, { withFileTypes: true }));
-    const read = (entries ?? []).map(async (entry) => {
+/**
+ * Reads one directory at a time, because a running cluster may delete one meanwhile. Tests poll
+ * this, and synchronous reads of small files take far less CPU time than the thread pool.
+ */
+function filesIn(directory: string, isWanted = anyKey): Objects {
+  const filesBelow = (path: string): (readonly [string, Buffer])[] => {
+    const entries = nullIfMissing(() => readdirSync(path, { withFileTypes: true }));
+    return (entries ?? []).flatMap((entry) => {
       const entryPath = join(path, entry.name);
       if (entry.isDirectory()) return filesBelow(entryPath);
       const key = entryPath.slice(directory.length + 1);
       if (!entry.isFile() || entry.name.startsWith('.') || !isWanted(key)) return [];
-      const bytes = await nullIfMissing(readFile(entryPath));
+      const bytes = nullIfMissing(() => readFileSync(entryPath));
       return bytes === null ? [] : [[key, bytes] as const];
     });
-    return (await Promise.all(read)).flat();
   };
-  return new Map(await filesBelow(directory));
+  return new Map(filesBelow(directory));
 }
 
-async function nullIfMissing<T>(reading: Promise<T>): Promise<T | null> {
-  return reading.catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return null;
+function nullIfMissing<T>(read: () => T): T | null {
+  try {
+    return read();
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
     throw error;
-  });
+  }
 }
 
 export interface S3TestStore {

@@ -6,7 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { StatusReport } from '../../machines/status-report.ts';
 import { controlSocketOf } from '../../src/base/config/paths.ts';
 import { askNode } from '../../src/cli/client/control-client.ts';
-import { type MachineMarker, readMachineMarker } from '../../src/cluster/disk/machine-marker.ts';
+import type { MachineMarker } from '../../src/cluster/disk/machine-marker.ts';
 import {
   argumentsOf,
   isRunning,
@@ -220,6 +220,8 @@ export class TestNode {
 
   /** Waits until the marker file, which outlives the data disk, has recorded something. */
   async hasRecorded(what: string, isRecorded: (marker: MachineMarker) => boolean): Promise<void> {
+    // Few tests call this, and the module loads zod and thirty other files.
+    const { readMachineMarker } = await import('../../src/cluster/disk/machine-marker.ts');
     const env = { STATE_DIRECTORY: join(this.#options.directory, 'machine') };
     await waitUntil(
       async () => {
