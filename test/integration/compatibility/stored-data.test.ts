@@ -1,8 +1,9 @@
 import { copyFileSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { type CommandResult, callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
-import { type TestNode, testedE2d } from '../../support/test-node.ts';
+import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import {
   fixturePath,
@@ -28,12 +29,24 @@ class Machine {
     this.#storeFlags = ['--snapshot-backup-url', `file://${join(this.directory, 'store')}`];
   }
 
+  /** Runs a command in the machine's directory, without the cost of a new process. */
+  async call(...args: string[]): Promise<CommandResult> {
+    const cwd = process.cwd();
+    process.chdir(this.directory);
+    vi.stubEnv('STATE_DIRECTORY', join(this.directory, 'machine'));
+    try {
+      return await callE2d(...args);
+    } finally {
+      vi.unstubAllEnvs();
+      process.chdir(cwd);
+    }
+  }
+
   /** Runs a command on the backup store, and returns its output. */
   async e2d(...args: string[]): Promise<string> {
-    const command = [...testedE2d, ...args, ...this.#storeFlags];
-    const { code, stdout, stderr } = await runProgram(command, this.directory);
-    expect(code, `e2d ${args.join(' ')}: ${stderr}${stdout}`).toBe(0);
-    return stdout;
+    const { exit, out, err } = await this.call(...args, ...this.#storeFlags);
+    expect(exit, `e2d ${args.join(' ')}: ${err}${out}`).toBe(0);
+    return out;
   }
 
   async json(...args: string[]) {
@@ -188,9 +201,8 @@ test.each(['b13c2c379', 'd58f1403', '1e7bd644', '3c31f5e0'])(
     const { control } = readFixture(release, 'contents.json');
     for (const [command, output] of Object.entries(control)) {
       const store = join(machine.directory, 'store');
-      const ctl = [...testedE2d, 'ctl', '-backup-store', store, command];
-      const { stdout, stderr } = await runProgram(ctl, machine.directory);
-      expect(stdout, stderr).toBe(`Backup Store: ${store}\n${output}`);
+      const { out, err } = await machine.call('ctl', '-backup-store', store, command);
+      expect(out, err).toBe(`Backup Store: ${store}\n${output}`);
     }
     expect(Object.keys(control)).toEqual(['get', 'list-commands', 'list-backups']);
   },
