@@ -31,7 +31,9 @@ let gitUrl: string;
 let tarball: string;
 
 function run(cwd: string, command: string, ...args: string[]): string {
-  return execFileSync(command, args, { cwd, encoding: 'utf8', stdio: 'pipe', timeout });
+  // With one thread for file operations, npm needs a fifth less CPU time to unpack packages.
+  const env = { ...process.env, ...(command === 'npm' && { UV_THREADPOOL_SIZE: '1' }) };
+  return execFileSync(command, args, { cwd, env, encoding: 'utf8', stdio: 'pipe', timeout });
 }
 
 /** Creates a TypeScript application that depends on one package, and returns its directory. */
