@@ -1,10 +1,11 @@
-import { createInflateRaw, type InflateRaw } from 'node:zlib';
+import { createInflateRaw, type InflateRaw, inflateRawSync } from 'node:zlib';
 import { corruptError } from '../../../base/errors/format-errors.ts';
 import type { ChunkReader } from './chunk-reader.ts';
 
 const chunkSize = 256 * 1024;
 /** The maximum distance of a back-reference in a deflate stream. */
 const windowBytes = 32 * 1024;
+const smallStreamBytes = 32 * 1024;
 
 /**
  * Reads one deflate stream, and leaves the bytes after it in the reader. Stored blocks, which make
@@ -45,6 +46,11 @@ async function* inflateBlocks(
   reader: ChunkReader,
   dictionary: Uint8Array,
 ): AsyncGenerator<Uint8Array> {
+  const small = await inflateSmall(reader, dictionary);
+  if (small !== null) {
+    if (small.length > 0) yield small;
+    return;
+  }
   const inflater = createInflateRaw({ chunkSize, dictionary });
   const feeder = new Feeder(reader, inflater);
   const feeding = feeder.run();
@@ -59,6 +65,30 @@ async function* inflateBlocks(
   // The source may fail after the last block, for example on a wrong authentication code.
   if (feeder.failure !== null) throw feeder.failure;
   feeder.unread();
+}
+
+/**
+ * Reads a small stream that ends within the next chunk, as most segments do. A zlib stream and its
+ * trips to the thread pool would cost far more than the work. Returns null, and consumes nothing,
+ * for any other stream, including a damaged one.
+ */
+async function inflateSmall(reader: ChunkReader, dictionary: Uint8Array): Promise<Buffer | null> {
+  const chunk = await reader.next();
+  if (chunk === null) return null;
+  let usedBytes = 0;
+  try {
+    if (chunk.length > smallStreamBytes) return null;
+    const options = { dictionary, maxOutputLength: chunkSize, info: true };
+    // The types of Node.js do not describe the result for `info`.
+    const result: unknown = inflateRawSync(chunk, options);
+    const { buffer, engine } = result as { buffer: Buffer; engine: InflateRaw };
+    usedBytes = engine.bytesWritten;
+    return buffer;
+  } catch {
+    return null;
+  } finally {
+    reader.putBack(chunk.subarray(usedBytes));
+  }
 }
 
 /** Writes the reader's chunks to an inflater until either one ends. */

@@ -123,6 +123,14 @@ describe('gunzip', () => {
     }
   });
 
+  test('yields a small stream with a large content in bounded chunks', async () => {
+    const sizes: number[] = [];
+    const zipped = gzipSync(Buffer.alloc(1_000_000));
+    for await (const { length } of gunzip(chunksOf(zipped, [zipped.length]))) sizes.push(length);
+    expect(sizes.reduce((sum, size) => sum + size)).toBe(1_000_000);
+    expect(sizes.length).toBeGreaterThan(1);
+  });
+
   test('propagates an error from its compressed source', async () => {
     async function* failing() {
       yield gzipSync(text).subarray(0, 50);
