@@ -31,7 +31,11 @@ export class WireError extends Error {
   readonly neededBytes: number | undefined;
 
   constructor(code: WireProblemCode, detail: string, neededBytes?: number) {
+    // The stack is never read, and capturing it costs more than decoding a packet.
+    const { stackTraceLimit } = Error;
+    Error.stackTraceLimit = 0;
     super(detail);
+    Error.stackTraceLimit = stackTraceLimit;
     this.code = code;
     this.neededBytes = neededBytes;
   }
