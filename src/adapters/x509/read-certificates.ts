@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { isIPv6 } from 'node:net';
+import { memoizeText } from '../../../machines/memoize.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { maxCertificatesPerFile } from './pem.ts';
 import { usageOids } from './profiles.ts';
@@ -70,9 +71,18 @@ export function readCertificates(
   );
 }
 
+const parse = (pem: string) => describeCertificate(new X509Certificate(pem));
+/** OpenSSL parses slowly, and a node checks the same few certificates again and again. */
+const parseCached = memoizeText(parse);
+const maxCachedLength = 8 * 1024;
+
 function readOne(pem: string, index: number): Certificate {
   try {
-    return describeCertificate(new X509Certificate(pem));
+    if (pem.length > maxCachedLength) return parse(pem);
+    // The text is copied, because a substring would keep its whole file in memory.
+    const certificate = parseCached(Buffer.from(pem).toString());
+    // A file can repeat a certificate, and each occurrence gets its own object.
+    return { ...certificate };
   } catch (cause) {
     throw badCertificateError(`Cannot parse certificate ${index + 1} in the file.`, cause);
   }
