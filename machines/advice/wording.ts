@@ -151,20 +151,32 @@ export type ActionTable = Table<keyof Actions>;
 
 /** A tag for templates that contain steps or other wordings. */
 export function words(texts: TemplateStringsArray, ...parts: readonly Part[]): Wording {
-  return joinWords(texts.flatMap((text, index) => [text, parts[index] ?? '']));
+  const all: Part[] = [];
+  for (const [index, text] of texts.entries()) all.push(text, parts[index] ?? '');
+  return joinWords(all);
 }
 
 /** Returns a string if no part has a step. */
 export function joinWords(parts: readonly Part[], separator = ''): Wording {
   const joined: (string | Step)[] = [];
   let text = '';
-  for (const part of parts.flatMap((each, index) => [index > 0 ? separator : '', each]).flat()) {
+  const add = (part: string | number | Step) => {
     if (typeof part === 'object') {
       joined.push(text, part);
       text = '';
     } else text += part;
+  };
+  // Most decisions come through here, and `flat` is several times slower than this loop.
+  for (const [index, part] of parts.entries()) {
+    if (index > 0) text += separator;
+    if (isList(part)) part.forEach(add);
+    else add(part);
   }
   return joined.length === 0 ? text : [...joined, text].filter((part) => part !== '');
+}
+
+function isList(part: Part): part is Exclude<Wording, string> {
+  return Array.isArray(part);
 }
 
 /** An option of the daemon: its flag, or the chart's value. */

@@ -1,3 +1,4 @@
+import { memoize, memoizeText } from '../../memoize.ts';
 import type { CoverageRecord } from '../coverage-records.ts';
 import { type History, historiesOfLineage } from '../histories.ts';
 import { lastLineages } from '../lineages.ts';
@@ -65,10 +66,17 @@ function wasBehind({ start, end, listed }: ChangeLog, { revision, atMs }: Timest
 /** A clock is rarely wrong for more restarts in a row, and each history costs a listing. */
 export const maxNeighbours = 4;
 
+/** One plan asks for the neighbours of many histories in the same listing. */
+const descentIn = memoize((entries: readonly SnapshotEntry[]) => ({
+  leaves: lastLineages(entries),
+  lineOf: memoizeText((lineage) => historiesOfLineage(entries, lineage)),
+}));
+
 /** Returns the histories just before and after one, each list with the nearest first. */
 export function neighboursOf(history: History, entries: readonly SnapshotEntry[]) {
-  for (const lineage of new Set([...lastLineages(entries), history.lineage])) {
-    const line = historiesOfLineage(entries, lineage);
+  const { leaves, lineOf } = descentIn(entries);
+  for (const lineage of new Set([...leaves, history.lineage])) {
+    const line = lineOf(lineage);
     const at = line.findIndex(({ snapshots }) => snapshots[0]?.id === history.snapshots[0]?.id);
     if (at < 0) continue;
     const later = line.slice(Math.max(0, at - maxNeighbours), at).toReversed();

@@ -1,3 +1,4 @@
+import { memoize } from '../../../machines/memoize.ts';
 import { releasedId } from '../../../machines/renamed-states.ts';
 import { publicNameOf, retiredNames, statesNamed } from '../../../machines/state-names.ts';
 import { didYouMean } from '../../base/config/suggest.ts';
@@ -11,20 +12,31 @@ import { releasedIdOf, type Topic } from './topics.ts';
  */
 export function findTopics(word: string, topics: readonly Topic[]): readonly Topic[] {
   const term = word.toLowerCase();
-  const others = topics.filter(
-    (topic) =>
-      topic.kind !== 'state' && [topic.id, releasedIdOf(topic)].flatMap(spellings).includes(term),
-  );
+  const index = indexOf(topics);
+  const others = index.others.filter(({ words }) => words.includes(term)).map(({ topic }) => topic);
   const states = topics.filter(({ kind }) => kind === 'state');
-  const meanings = meaningsOf(
-    term,
-    states.map(({ id }) => id),
-  );
+  const meanings = meaningsOf(term, index);
   if (meanings.length > 1 && others.length === 0) throw ambiguousError(word, meanings.flat());
   const matchedIds = meanings.length === 1 ? meanings.flat() : [];
   const found = [...others, ...states.filter(({ id }) => matchedIds.includes(id))];
   if (found.length === 0) throw unknownTermError(word, topics);
   return found;
+}
+
+type Index = ReturnType<typeof buildIndex>;
+
+const indexOf = memoize(buildIndex);
+
+/** Derives all names of the topics, which costs far more than a search. */
+function buildIndex(topics: readonly Topic[]) {
+  const ids = topics.filter(({ kind }) => kind === 'state').map(({ id }) => id);
+  return {
+    states: ids.map((id) => ({ id, released: releasedId(id) })),
+    names: [...new Set(ids.flatMap((id) => publicNameOf(id) ?? [])), ...retiredNames.keys()],
+    others: topics
+      .filter(({ kind }) => kind !== 'state')
+      .map((topic) => ({ topic, words: [topic.id, releasedIdOf(topic)].flatMap(spellings) })),
+  };
 }
 
 /** An error code is also found without its prefix. */
@@ -37,13 +49,13 @@ function spellings(id: string): readonly string[] {
  * Returns the ids of the states for each meaning of a word. One public name can stand for two
  * states, such as a state of the supervisor and the chart that it runs.
  */
-function meaningsOf(term: string, ids: readonly string[]): readonly (readonly string[])[] {
+function meaningsOf(term: string, { states, names }: Index): readonly (readonly string[])[] {
   const byId = (matches: (id: string) => boolean) => {
-    const released = ids.filter((id) => matches(releasedId(id).toLowerCase()));
-    const found = released.length > 0 ? released : ids.filter((id) => matches(id.toLowerCase()));
-    return found.map((id) => [id]);
+    const released = states.filter((state) => matches(state.released.toLowerCase()));
+    const found =
+      released.length > 0 ? released : states.filter(({ id }) => matches(id.toLowerCase()));
+    return found.map(({ id }) => [id]);
   };
-  const names = [...new Set(ids.flatMap((id) => publicNameOf(id) ?? [])), ...retiredNames.keys()];
   const byName = (matches: (name: string) => boolean) =>
     names.filter((name) => matches(name.toLowerCase())).map(statesNamed);
   const hasEnding = (text: string) => text.endsWith(`.${term}`);
