@@ -5,15 +5,15 @@ import { fileURLToPath } from 'node:url';
 /** The project directory, with a trailing slash. */
 export const projectDirectory = fileURLToPath(new URL('../../', import.meta.url));
 
-/** Returns the project-relative paths of all tracked and unignored files. */
-export function projectFiles(): readonly string[] {
+/** Returns the project-relative paths of the tracked and unignored files that match. */
+export function projectFiles(pattern = /./): readonly string[] {
   const listed = execFileSync('git', ['ls-files', '-z', '-co', '--exclude-standard'], {
     cwd: projectDirectory,
     encoding: 'utf8',
     maxBuffer: 64 * 1024 * 1024,
   });
   return [...new Set(listed.split('\0'))]
-    .filter((path) => path !== '' && existsSync(projectDirectory + path))
+    .filter((path) => path !== '' && pattern.test(path) && existsSync(projectDirectory + path))
     .sort();
 }
 
@@ -23,9 +23,7 @@ export function readProjectFile(path: string): string {
 
 /** The files that match, with their text. */
 export function readFiles(pattern: RegExp): readonly SourceFile[] {
-  return projectFiles()
-    .filter((path) => pattern.test(path))
-    .map((path) => ({ path, text: readProjectFile(path) }));
+  return projectFiles(pattern).map((path) => ({ path, text: readProjectFile(path) }));
 }
 
 export interface SourceFile {

@@ -1,6 +1,26 @@
 import ts from 'typescript';
 import type { SourceFile } from './project-files.ts';
 
+// Under Vitest, each use of `ts` goes through a proxy, which is too slow for every syntax node.
+const {
+  isArrowFunction,
+  isBinaryExpression,
+  isCallExpression,
+  isExpressionStatement,
+  isFunctionLike,
+  isIdentifier,
+  isNewExpression,
+  isPropertyAccessExpression,
+  isPropertyAssignment,
+  isRegularExpressionLiteral,
+  isReturnStatement,
+  isShorthandPropertyAssignment,
+  isSpreadElement,
+  isStringLiteralLike,
+  isTemplateExpression,
+  isVariableDeclaration,
+} = ts;
+
 /** A one-line message that says what is wrong, where, and what to do instead. */
 export type Violation = string;
 
@@ -9,7 +29,7 @@ const LIMITS = { functionLines: 70, columns: 100 } as const;
 export function findLongFunctions({ path, text }: SourceFile): readonly Violation[] {
   const source = parse(path, text);
   return nodesOf(source).flatMap((node) => {
-    if (!ts.isFunctionLike(node) || !('body' in node) || node.body === undefined) {
+    if (!isFunctionLike(node) || !('body' in node) || node.body === undefined) {
       return [];
     }
     const first = lineOf(source, node.getStart(source));
@@ -48,9 +68,7 @@ const LONG_LITERAL_COLUMNS = 30;
 function linesWithLongLiterals(source: ts.SourceFile): ReadonlySet<number> {
   const literals = nodesOf(source).filter(
     (node) =>
-      ts.isStringLiteralLike(node) ||
-      ts.isTemplateExpression(node) ||
-      ts.isRegularExpressionLiteral(node),
+      isStringLiteralLike(node) || isTemplateExpression(node) || isRegularExpressionLiteral(node),
   );
   return new Set(
     literals
@@ -105,8 +123,8 @@ const VARIADIC = /\.(push|unshift|splice|concat|max|min|fromCharCode|fromCodePoi
 export function findSpreadArguments({ path, text }: SourceFile): readonly Violation[] {
   const source = parse(path, text);
   return nodesOf(source)
-    .filter(ts.isCallExpression)
-    .filter((call) => call.arguments.some(ts.isSpreadElement))
+    .filter(isCallExpression)
+    .filter((call) => call.arguments.some(isSpreadElement))
     .filter((call) => VARIADIC.test(call.expression.getText(source)))
     .map((call) => {
       const location = `${path}:${lineOf(source, call.arguments.pos)}`;
@@ -122,16 +140,16 @@ const WORDS = /[a-z]{2} [a-z]{2}/;
 export function findSentenceMatches({ path, text }: SourceFile): readonly Violation[] {
   const source = parse(path, text);
   const isLiteral = (node: ts.Node) =>
-    ts.isStringLiteralLike(node) || ts.isRegularExpressionLiteral(node);
+    isStringLiteralLike(node) || isRegularExpressionLiteral(node);
   const isProse = (node: ts.Node) => PROSE.test(node.getText(source));
   const hasWords = (node: ts.Node) => isLiteral(node) && WORDS.test(node.getText(source));
   const isMatch = (node: ts.Node): boolean => {
-    if (ts.isRegularExpressionLiteral(node)) return hasWords(node);
-    if (ts.isBinaryExpression(node)) {
+    if (isRegularExpressionLiteral(node)) return hasWords(node);
+    if (isBinaryExpression(node)) {
       const isEquality = /^[!=]==$/.test(node.operatorToken.getText(source));
       return isEquality && hasWords(node.right) && isProse(node.left);
     }
-    if (!ts.isCallExpression(node) || !ts.isPropertyAccessExpression(node.expression)) return false;
+    if (!isCallExpression(node) || !isPropertyAccessExpression(node.expression)) return false;
     const { name, expression: receiver } = node.expression;
     const [argument] = node.arguments;
     if (argument === undefined) return false;
@@ -150,32 +168,32 @@ export function findSentenceMatches({ path, text }: SourceFile): readonly Violat
 
 /** The names under which a node may be banned. */
 function usesOf(node: ts.Node): readonly string[] {
-  if (ts.isPropertyAccessExpression(node) && ts.isIdentifier(node.expression)) {
+  if (isPropertyAccessExpression(node) && isIdentifier(node.expression)) {
     return [`${node.expression.text}.${node.name.text}`, `${node.expression.text}.*`];
   }
-  if (ts.isNewExpression(node) && ts.isIdentifier(node.expression)) {
+  if (isNewExpression(node) && isIdentifier(node.expression)) {
     const hasArguments = (node.arguments?.length ?? 0) > 0;
     return hasArguments ? [] : [`new ${node.expression.text}()`];
   }
-  return ts.isIdentifier(node) && isGlobalUse(node) ? [node.text] : [];
+  return isIdentifier(node) && isGlobalUse(node) ? [node.text] : [];
 }
 
 /** Checks whether an identifier is read as a value, rather than declared. */
 function isGlobalUse(node: ts.Identifier): boolean {
   const { parent } = node;
-  if (ts.isPropertyAccessExpression(parent)) {
+  if (isPropertyAccessExpression(parent)) {
     return parent.expression === node;
   }
   return (
-    ts.isExpressionStatement(parent) ||
-    ts.isCallExpression(parent) ||
-    ts.isNewExpression(parent) ||
-    ts.isBinaryExpression(parent) ||
-    ts.isArrowFunction(parent) ||
-    ts.isReturnStatement(parent) ||
-    ts.isShorthandPropertyAssignment(parent) ||
-    (ts.isPropertyAssignment(parent) && parent.initializer === node) ||
-    (ts.isVariableDeclaration(parent) && parent.initializer === node)
+    isExpressionStatement(parent) ||
+    isCallExpression(parent) ||
+    isNewExpression(parent) ||
+    isBinaryExpression(parent) ||
+    isArrowFunction(parent) ||
+    isReturnStatement(parent) ||
+    isShorthandPropertyAssignment(parent) ||
+    (isPropertyAssignment(parent) && parent.initializer === node) ||
+    (isVariableDeclaration(parent) && parent.initializer === node)
   );
 }
 
@@ -184,7 +202,11 @@ let lastParsed: ts.SourceFile | undefined;
 /** Consecutive checks of one file share its syntax tree. */
 function parse(path: string, text: string): ts.SourceFile {
   if (lastParsed?.fileName !== path || lastParsed.text !== text) {
-    lastParsed = ts.createSourceFile(path, text, ts.ScriptTarget.ES2023, true);
+    const options = {
+      languageVersion: ts.ScriptTarget.ES2023,
+      jsDocParsingMode: ts.JSDocParsingMode.ParseNone,
+    };
+    lastParsed = ts.createSourceFile(path, text, options, true);
   }
   return lastParsed;
 }

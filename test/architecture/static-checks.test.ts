@@ -57,12 +57,16 @@ test('the type assertions in tests compile', () => {
   const paths = readFiles(/^test\/.*\.test\.ts$/)
     .filter(({ text }) => /\bexpectTypeOf[<(]|^ *\/\/ @ts-expect-error/m.test(text))
     .map(({ path }) => projectDirectory + path);
-  const program = ts.createProgram(paths, readConfig('test/tsconfig.json').options);
+  const { options } = readConfig('test/tsconfig.json');
+  const host = ts.createCompilerHost(options);
+  // Like tsc, this parses only the comments that can cause a type error.
+  host.jsDocParsingMode = ts.JSDocParsingMode.ParseForTypeErrors;
+  const program = ts.createProgram(paths, options, host);
   const errors = paths.flatMap((path) =>
     program.getSemanticDiagnostics(program.getSourceFile(path)),
   );
   expect(paths).not.toEqual([]);
-  expect(ts.formatDiagnostics(errors, ts.createCompilerHost({}))).toBe('');
+  expect(ts.formatDiagnostics(errors, host)).toBe('');
 });
 
 function readConfig(path: string): ts.ParsedCommandLine {

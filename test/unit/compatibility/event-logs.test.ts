@@ -1,18 +1,21 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import { openBundles } from '../../../src/cli/bundle/open-bundles.ts';
 import { openLogs } from '../../../src/node/event-log/open-logs.ts';
 import { readLog, readText } from '../../../src/tools/inspect-page/page/read-log.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import { fixturePath, readFixture, releases, releasesSince030, unpack } from './releases.ts';
 
+const root = mkdtempSync(join(tmpdir(), 'e2d-compatibility-'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+/** The tests only read the logs, so each archive is unpacked once. */
 function unpackLogs(release: string, archive: 'node' | 'backup-only' = 'node'): string {
-  const directory = mkdtempSync(join(tmpdir(), 'e2d-compatibility-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  const stateDir = archive === 'node' ? 'data/e2d' : 'state';
-  return join(unpack(release, archive, directory), stateDir, 'events');
+  const directory = join(root, release, archive);
+  if (!existsSync(directory)) unpack(release, archive, directory, { exclude: 'member' });
+  return join(directory, archive === 'node' ? 'data/e2d' : 'state', 'events');
 }
 
 test.each(releases)('every entry of the event logs of %s can be read', async (release) => {

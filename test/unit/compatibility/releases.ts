@@ -23,9 +23,11 @@ export function unpack(
   release: string,
   name: 'node' | 'store' | 'backup-only' | 'chart' | 'shared-store',
   directory: string,
+  { exclude }: { exclude?: string } = {},
 ): string {
   mkdirSync(directory, { recursive: true });
   const archive = fixturePath(release, `${name}.tar.gz`);
-  execFileSync('tar', ['-xzf', archive, '--no-same-owner', '-C', directory]);
+  const filter = exclude === undefined ? [] : [`--exclude=${exclude}`];
+  execFileSync('tar', ['-xzf', archive, ...filter, '--no-same-owner', '-C', directory]);
   return directory;
 }

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import type { StoreFact } from '../../../../machines/backup/snapshot-facts.ts';
 import { ownDataId } from '../../../../machines/backup/snapshot-id.ts';
 import type { OwnData } from '../../../../machines/disk-facts.ts';
@@ -1129,17 +1129,24 @@ const isRequested = ({ order, peers, identity: own }: LifecycleFacts) =>
 
 const isBound = ({ plan }: Identity) => plan !== null && plan.stage !== 'launched';
 
-function assertAlways(holds: (facts: LifecycleFacts, path: string | null) => boolean): void {
-  fc.assert(
-    fc.property(anyFacts, (facts) => {
-      const decision = decide(facts);
-      return holds(facts, decision.kind === 'act' ? decision.path : null);
-    }),
-    { numRuns: 20_000, seed: 4 },
-  );
-}
-
 describe('for any facts', () => {
+  let cases: { facts: LifecycleFacts; path: string | null }[] = [];
+
+  // Generating the facts takes most of the time, so all rules are checked on the same ones.
+  beforeAll(() => {
+    cases = fc.sample(anyFacts, { numRuns: 20_000, seed: 4 }).map((facts) => {
+      const decision = decide(facts);
+      return { facts, path: decision.kind === 'act' ? decision.path : null };
+    });
+    return () => {
+      cases = [];
+    };
+  });
+
+  function assertAlways(holds: (facts: LifecycleFacts, path: string | null) => boolean): void {
+    expect(cases.find(({ facts, path }) => !holds(facts, path))).toBeUndefined();
+  }
+
   test('S7: never bootstraps unless the backup store is known to be empty', () => {
     assertAlways(
       (facts, path) =>
