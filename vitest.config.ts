@@ -90,7 +90,7 @@ const slow = {
   ...compiledOnce,
   maxWorkers: maxSlots,
   sequence: { groupOrder: 2 },
-  setupFiles: ['test/support/timer-slack.ts'],
+  setupFiles: ['test/support/timer-slack.ts', 'test/support/equal-bytes.ts'],
   // These processes stay small, so early garbage collection gains nothing.
   execArgv: ['--initial-old-space-size=256', '--no-memory-reducer', '--no-parallel-scavenge'],
 };
@@ -98,7 +98,11 @@ const alone = { ...common, sequence: { groupOrder: 3 } };
 
 const sharedProcess = {
   isolate: false,
-  setupFiles: ['test/support/restore-globals.ts', 'test/support/property-seed.ts'],
+  setupFiles: [
+    'test/support/restore-globals.ts',
+    'test/support/property-seed.ts',
+    'test/support/equal-bytes.ts',
+  ],
 };
 
 /**
