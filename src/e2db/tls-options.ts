@@ -1,4 +1,5 @@
 import { createPrivateKey } from 'node:crypto';
+import { createRequire } from 'node:module';
 import type { SecureContextOptions } from 'node:tls';
 
 /** The contents of PEM files. Without `ca`, the default CAs of Node.js are trusted. */
@@ -14,7 +15,7 @@ interface PemFiles {
  */
 export function tlsOptionsLikeEtcd({ ca, cert, key }: PemFiles): SecureContextOptions {
   // Every command imports this file, and loading TLS is slow.
-  const tls = process.getBuiltinModule('node:tls');
+  const tls: typeof import('node:tls') = createRequire('/')('node:tls');
   return {
     ca,
     cert,
