@@ -95,6 +95,9 @@ export class SnapshotTaker {
     const currentState = { ...status, raftIndex, members, encryptionKeyId, gossipLabel };
     const current = newestIfCurrent(lineageState, currentState);
     const maySkip = current?.digests !== undefined && current.id !== request.replaces;
+    // The comparison reads the whole database, and shows no progress.
+    const { dbSizeBytes: totalBytes } = status;
+    if (maySkip) request.onProgress?.({ phase: 'checking', doneBytes: totalBytes, totalBytes });
     // A change log makes the same comparison, without delaying the backup.
     if (maySkip && (request.startsLog || (await this.#hasStoredKeys(request, signal)))) {
       this.#deps.changes.noteSnapshot(current);
@@ -150,9 +153,7 @@ export class SnapshotTaker {
   }
 
   /** S35: after a revert, etcd can be at the newest snapshot's position with other keys. */
-  async #hasStoredKeys(request: WatchedRequest, signal: AbortSignal) {
-    // The backup store has answered, and reading all keys from etcd must not count as a stall.
-    request.onProgress?.({ phase: 'checking', doneBytes: 0, totalBytes: 0 });
+  async #hasStoredKeys(request: SnapshotRequest, signal: AbortSignal) {
     // The snapshot makes up for a failure, or reports its cause.
     const verdict = await this.#deps.compare(request, signal).catch(() => null);
     return verdict === 'same';

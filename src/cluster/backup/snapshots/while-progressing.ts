@@ -1,3 +1,4 @@
+import { loadingMs } from '../../../../machines/database-time.ts';
 import { untilAborted } from '../../../adapters/object-stores/retry.ts';
 import type { Timers } from '../../../base/clock/clock.ts';
 import { linkedTo } from '../../../base/clock/deadline.ts';
@@ -16,12 +17,13 @@ export async function whileProgressing<T>(
   { maxStallMs, clock, signal: parent }: StallLimit,
 ): Promise<T> {
   const { signal, abort, release } = linkedTo(parent);
-  const startTimer = () => clock.setTimeout(() => abort(stalledError(maxStallMs)), maxStallMs);
-  let timer = startTimer();
+  const startTimer = (ms: number) => clock.setTimeout(() => abort(stalledError(ms)), ms);
+  let timer = startTimer(maxStallMs);
   const onProgress: OnProgress = ({ doneBytes, totalBytes }) => {
     clock.clearTimeout(timer);
     // Syncing the file and computing digests take long for a large database, and show no progress.
-    if (doneBytes < (totalBytes ?? Infinity) && !signal.aborted) timer = startTimer();
+    const extraMs = doneBytes < (totalBytes ?? Infinity) ? 0 : loadingMs(doneBytes);
+    if (!signal.aborted) timer = startTimer(maxStallMs + extraMs);
   };
   try {
     return await untilAborted(take(signal, onProgress), signal);
@@ -31,9 +33,9 @@ export async function whileProgressing<T>(
   }
 }
 
-function stalledError(maxStallMs: number): E2dError {
+function stalledError(stallMs: number): E2dError {
   return new E2dError(
-    `The snapshot was cancelled because it transferred no data for ${maxStallMs / 1_000} s.`,
+    `The snapshot was cancelled because it transferred no data for ${Math.round(stallMs / 1_000)} s.`,
     { code: 'E2D_STORE_FAILED', remedy: 'Check the connection to the backup store.' },
   );
 }

@@ -45,14 +45,16 @@ test('S19: a silent backup store gets no extra time', async () => {
 test.each([
   [4, true],
   [3, false],
-])('S19: a pause after 3 of %i bytes cancels a slow snapshot: %s', async (totalBytes, cancels) => {
+])('S19: a pause after 3 of %i GB cancels a slow snapshot: %s', async (totalGb, cancels) => {
   const { onError, uploading } = await startSnapshot();
-  for (const doneBytes of [1, 2, 3]) {
-    uploading?.onProgress?.({ phase: 'streaming', doneBytes, totalBytes });
+  for (const doneBytes of [1e9, 2e9, 3e9]) {
+    uploading?.onProgress?.({ phase: 'streaming', doneBytes, totalBytes: totalGb * 1e9 });
     await vi.advanceTimersByTimeAsync(29_000);
   }
   expect(onError).not.toHaveBeenCalled();
   await vi.advanceTimersByTimeAsync(1_000);
   expect(uploading?.signal.aborted).toBe(cancels);
   expect(onError).toHaveBeenCalledTimes(Number(cancels));
+  await vi.advanceTimersByTimeAsync(90_000);
+  expect(onError).toHaveBeenCalledOnce();
 });
