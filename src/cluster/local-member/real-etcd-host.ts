@@ -136,7 +136,11 @@ async function start(
   const { config, chosen: selector, disk, staging, inspectDisk, warnOnce } = deps;
   const identity = await disk.readIdentity();
   // Without a usable password, this etcd would let every client in indefinitely.
-  if (config.login?.isInitial && isFounding(identity)) await readInitialPassword(config.login);
+  if (config.login?.isInitial && isFounding(identity)) {
+    // A copy's source may already have the user, with a password that is too long for a new one.
+    const mayExist = identity?.plan?.plan.snapshot !== undefined;
+    await readInitialPassword(config.login, { mayExist });
+  }
   // Files staged for a restore that did not take place would only use disk space.
   const { stage, plan = null } = identity?.plan ?? {};
   await staging.discard(stage === 'launched' ? null : plan);

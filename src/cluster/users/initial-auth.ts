@@ -56,7 +56,10 @@ export async function enableInitialAuth(
 }
 
 /** Throws `E2D_WRONG_PASSWORD` if the file has no password that etcd accepts for a new user. */
-export async function readInitialPassword({ passwordFile }: EtcdLogin): Promise<string> {
+export async function readInitialPassword(
+  { passwordFile }: EtcdLogin,
+  { mayExist = false } = {},
+): Promise<string> {
   const unusable = (problem: string, remedy: string) =>
     new E2dError(`Cannot enable authentication with ${passwordFile}: ${problem}.`, {
       code: 'E2D_WRONG_PASSWORD',
@@ -65,7 +68,7 @@ export async function readInitialPassword({ passwordFile }: EtcdLogin): Promise<
   const password = await readPassword(passwordFile).catch((error: unknown) => {
     throw unusable(textOf(error), 'Correct that file. No restart is needed.');
   });
-  const problem = newPasswordProblem(password);
+  const problem = mayExist ? null : newPasswordProblem(password);
   if (problem === null) return password;
   throw unusable(problem, 'Put a shorter password in that file on every node.');
 }

@@ -1,4 +1,7 @@
-import { expect, test } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import type { Identity } from '../../../../machines/facts.ts';
 import { realEtcdHost } from '../../../../src/cluster/local-member/real-etcd-host.ts';
 import { identity } from '../../../support/builders.ts';
@@ -19,17 +22,30 @@ test.each<[string, Partial<Identity>, string]>([
   ['a registered member', ids, 'continued'],
   ['an adopted member', {}, 'continued'],
 ])('S18: only founders need the password to start etcd: %s', async (_, stored, code) => {
+  await expect(launchWith(stored, '/no/such/password')).rejects.toMatchObject({ code });
+});
+
+test('only a copy may start with a password that is too long for a new user', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-password-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, 'password');
+  writeFileSync(file, 'a'.repeat(73));
+  await expect(launchWith(launched(), file)).rejects.toMatchObject({ code: 'E2D_WRONG_PASSWORD' });
+  await expect(launchWith(launched('copy-of-s1'), file)).rejects.toEqual({ code: 'continued' });
+});
+
+function launchWith(stored: Partial<Identity>, passwordFile: string) {
   const urls = { clientAdvertise: 'http://127.0.0.1:2379', peerAdvertise: 'http://127.0.0.1:2380' };
   const host = realEtcdHost({
     config: {
       etcd: {},
       urls: { ...urls, clientListen: [], peerListen: [], otherHosts: [] },
-      login: { user: 'e2d', passwordFile: '/no/such/password', isInitial: true },
+      login: { user: 'e2d', passwordFile, isInitial: true },
     },
     disk: { readIdentity: async () => identity('a', stored) },
     staging: { discard: () => Promise.reject({ code: 'continued' }) },
   } as never);
   const launch = { clusterState: 'existing', initialCluster: '', clusterToken: 't' } as const;
   const { signal } = new AbortController();
-  await expect(host.launchEtcd(launch, 'a', signal)).rejects.toMatchObject({ code });
-});
+  return host.launchEtcd(launch, 'a', signal);
+}
