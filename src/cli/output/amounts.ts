@@ -6,6 +6,11 @@ export function formatSize(bytes: number): string {
   return `${power === 0 ? amount : amount.toFixed(1)} ${units[power]}`;
 }
 
+/** Separates thousands. The first `toLocaleString` of a process would take 25 ms. */
+export function formatCount(count: number): string {
+  return `${count}`.replace(/\B(?=(\d{3})+$)/g, ',');
+}
+
 const units = [
   ['y', 365 * 86_400],
   ['d', 86_400],

@@ -16,7 +16,7 @@ import {
   type RestoreTests,
   restoreTestProblem,
 } from '../../cluster/backup/reports/backup-verdict.ts';
-import { formatAge, formatSize } from '../output/amounts.ts';
+import { formatAge, formatCount, formatSize } from '../output/amounts.ts';
 
 type BackupStatus = Pick<StatusReport, 'quorum' | 'snapshots'>;
 
@@ -153,9 +153,7 @@ function describeChangeLog(changes: ChangesReport | undefined): readonly string[
   const { ended, monthly } = changes;
   const earliest = describeEarliestPoint(changes);
   if (ended !== null) return [`the change log restarts from a new snapshot: ${ended}`];
-  // The first `toLocaleString` of a process takes 25 ms.
-  const requests = String(monthly.requests).replace(/\B(?=(\d{3})+$)/g, ',');
-  const cost = `${requests} requests and ${formatSize(monthly.bytes)}`;
+  const cost = `${formatCount(monthly.requests)} requests and ${formatSize(monthly.bytes)}`;
   return [
     ...(earliest === null ? [] : [`restorable from ${earliest}`]),
     `continuous backup needs ${cost} a month at the rate of the last hour`,

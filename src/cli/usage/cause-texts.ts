@@ -1,5 +1,5 @@
-import { formatSize } from '../output/amounts.ts';
-import { formatCount, type UsageReport } from './sections.ts';
+import { formatCount, formatSize } from '../output/amounts.ts';
+import type { UsageReport } from './sections.ts';
 
 export function describeCause({ cause, leases, source }: UsageReport): string {
   const size = formatSize(cause.bytes);

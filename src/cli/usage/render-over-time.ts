@@ -5,9 +5,8 @@ import type {
   TimelineBucket,
   UsageOverTime,
 } from '../../cluster/usage/over-time/types.ts';
-import { countOf, formatAge, formatSize } from '../output/amounts.ts';
+import { countOf, formatAge, formatCount, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
-import { formatCount } from './sections.ts';
 
 const maxRows = 5;
 const numberColumns = 10;

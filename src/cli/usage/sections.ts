@@ -1,7 +1,7 @@
 import type { UsageOverTime } from '../../cluster/usage/over-time/types.ts';
 import { sizeOf, sumOf } from '../../cluster/usage/ranking.ts';
 import type { DatabaseUsage, KeyUsage, NamedTotals, Totals } from '../../cluster/usage/report.ts';
-import { countOf, formatSize } from '../output/amounts.ts';
+import { countOf, formatCount, formatSize } from '../output/amounts.ts';
 import type { Source } from './source.ts';
 
 // The texts and tables that the terminal and the page share. They are not escaped for either.
@@ -16,10 +16,6 @@ export interface UsageReport extends DatabaseUsage {
 export interface Section {
   readonly header: readonly string[];
   readonly rows: readonly (readonly string[])[];
-}
-
-export function formatCount(count: number): string {
-  return `${count}`.replace(/\B(?=(\d{3})+$)/g, ',');
 }
 
 export function headline({ source, fileBytes, revision, isFull, leases }: UsageReport): string {
