@@ -4,7 +4,7 @@ import { BackgroundTasksChecker } from './checkers/background-tasks.ts';
 import { BackupLifetimeChecker } from './checkers/backup-lifetime.ts';
 import { BackupRetentionChecker } from './checkers/backup-retention.ts';
 import { ChangeLogChecker } from './checkers/change-log.ts';
-import type { Checker, Violation } from './checkers/checker.ts';
+import type { Checker } from './checkers/checker.ts';
 import { CheckerSet } from './checkers/checker-set.ts';
 import { DataKeptChecker } from './checkers/data-kept.ts';
 import { ImageRolloutChecker } from './checkers/image-rollouts.ts';
@@ -29,6 +29,7 @@ import { isOneHealthyCluster, type Repair, repair } from './repair.ts';
 import { runSecondDeployment } from './second-deployment/run.ts';
 import type { SecondOutcome } from './second-deployment/stage.ts';
 import { Trace } from './trace.ts';
+import { type Judgement, judge } from './verdict.ts';
 import { type ClusterSettings, World } from './world.ts';
 
 /**
@@ -41,14 +42,13 @@ import { type ClusterSettings, World } from './world.ts';
 export type Outcome = 'healed' | 'repaired' | 'nothing-left' | 'unhealthy';
 
 /** The result of the run of one seed. */
-export interface ScenarioResult {
+export interface ScenarioResult extends Judgement {
   readonly seed: number;
   /** Set if the seed is one of `e2d simulate --backup`. */
   readonly isBackup?: true;
   readonly size: number;
   /** A hash of everything that happened. The same seed gives the same hash on every machine. */
   readonly traceHash: string;
-  readonly violations: readonly Violation[];
   /** The number of injected faults of each kind. */
   readonly faults: Readonly<Partial<Record<string, number>>>;
   readonly virtualMs: number;
@@ -118,7 +118,7 @@ export async function runScenario(scenario: Scenario): Promise<ScenarioResult> {
     seed,
     size: draft.size,
     traceHash: trace.digest(),
-    violations: deduplicate(violations),
+    ...judge(violations, world.knownRisks),
     faults: schedule.injected,
     virtualMs: world.time.nowMs(),
     steps: trace.steps,
@@ -161,11 +161,4 @@ function outcomeOf(repaired: Repair | null, { wasNothingLeft }: MinimalLossCheck
   if (repaired === null) return 'healed';
   if (!repaired.isHealthy) return 'unhealthy';
   return wasNothingLeft ? 'nothing-left' : 'repaired';
-}
-
-/** The safety checkers judge the world before and after a repair, and may find a problem twice. */
-function deduplicate(violations: readonly Violation[]): readonly Violation[] {
-  return violations.filter(
-    ({ sentence }, at) => violations.findIndex((one) => one.sentence === sentence) === at,
-  );
 }

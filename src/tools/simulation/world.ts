@@ -15,6 +15,7 @@ import type { AcknowledgedWrite, ConfigChangeEvent } from './etcd/events.ts';
 import { EtcdModel } from './etcd/model.ts';
 import type { WorldEvent } from './events.ts';
 import { GossipNetwork } from './gossip-network.ts';
+import type { KnownRisk } from './known-risks.ts';
 import { Links } from './links.ts';
 import type { SharedWorld } from './machine.ts';
 import type { Workload } from './repeated-writes.ts';
@@ -74,6 +75,8 @@ export class World implements SharedWorld {
   /** The machines that an Auto Scaling group has terminated. They are not among `machines`. */
   readonly destroyed: SimulatedMachine[] = [];
   readonly store: SimulatedStore | null;
+  /** The known risks that a checker needed to explain a bad outcome. */
+  readonly knownRisks = new Set<KnownRisk>();
   /** Clusters that lost more disks than quorum tolerates, so acknowledged writes may be gone. */
   readonly lostClusters = new Set<ClusterId>();
   /** When all machines were rolled back to an older copy, and when that copy was made. */

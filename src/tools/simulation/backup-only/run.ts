@@ -2,6 +2,7 @@ import type { Violation } from '../checkers/checker.ts';
 import { ReplayChecker } from '../checkers/replay.ts';
 import { Coverage } from '../coverage.ts';
 import type { ScenarioResult } from '../run-scenario.ts';
+import { judge } from '../verdict.ts';
 import type { BackupChecker, Report } from './checkers/backup-checker.ts';
 import { CatchUpChecker } from './checkers/catch-up.ts';
 import { CrashLoopChecker } from './checkers/crash-loop.ts';
@@ -29,7 +30,6 @@ export async function runBackupScenario(scenario: BackupScenario): Promise<Backu
   const { time, trace } = world;
   const violations: Violation[] = [];
   const report: Report = (rule, sentence) => {
-    if (violations.some((one) => one.sentence === sentence)) return;
     violations.push({ rule, sentence, atMs: time.nowMs() });
   };
   const points = new ExactPointsChecker(world, report);
@@ -58,7 +58,7 @@ export async function runBackupScenario(scenario: BackupScenario): Promise<Backu
     isBackup: true,
     size: backup.size,
     traceHash: trace.digest(),
-    violations: [...violations, ...replay.violations],
+    ...judge([...violations, ...replay.violations], world.knownRisks),
     faults: injected,
     virtualMs: time.nowMs(),
     steps: trace.steps,

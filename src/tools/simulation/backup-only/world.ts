@@ -1,4 +1,5 @@
 import type { SnapshotConfig } from '../../../base/config/node-config.ts';
+import type { KnownRisk } from '../known-risks.ts';
 import { ProcessTime } from '../process-time.ts';
 import { SeededRandom } from '../seeded-random.ts';
 import { SimulatedStore, type StoreChange } from '../store/simulated-store.ts';
@@ -36,6 +37,8 @@ export class BackupWorld {
   readonly sites: Site[] = [];
   readonly machines: BackupMachine[] = [];
   readonly lineages = new Map<string, TrueLineage>();
+  /** The known risks that a checker needed to explain a bad outcome. */
+  readonly knownRisks = new Set<KnownRisk>();
   /** The site whose backup matters, and the machine that always backs it up. */
   readonly original: Site;
   readonly machine: BackupMachine;

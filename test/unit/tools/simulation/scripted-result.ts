@@ -1,6 +1,11 @@
 import type { Violation } from '../../../../src/tools/simulation/checkers/checker.ts';
 import { Coverage } from '../../../../src/tools/simulation/coverage.ts';
 import type { ScenarioResult } from '../../../../src/tools/simulation/run-scenario.ts';
+import {
+  type ClassifiedViolation,
+  classify,
+  judge,
+} from '../../../../src/tools/simulation/verdict.ts';
 
 /** A scenario result with defaults, overridden by `changes`. */
 export function scriptedResult(changes: Partial<ScenarioResult> = {}): ScenarioResult {
@@ -8,7 +13,7 @@ export function scriptedResult(changes: Partial<ScenarioResult> = {}): ScenarioR
     seed: 7,
     size: 3,
     traceHash: '0123456789abcdef',
-    violations: [],
+    ...judge(changes.violations ?? [], []),
     faults: {},
     virtualMs: 300_000,
     steps: 100,
@@ -23,6 +28,6 @@ export function scriptedResult(changes: Partial<ScenarioResult> = {}): ScenarioR
   };
 }
 
-export function violation(rule: Violation['rule'], sentence = 'broken'): Violation {
-  return { rule, sentence, atMs: 12_340 };
+export function violation(rule: Violation['rule'], sentence = 'broken'): ClassifiedViolation {
+  return classify({ rule, sentence, atMs: 12_340 });
 }

@@ -1,0 +1,31 @@
+/**
+ * The bad outcomes that a run may have and still pass. Each is a row of "Known risks" in
+ * docs/limits.md, which begins with these words.
+ */
+export const knownRiskRows = {
+  'confirmed-loss': 'You confirm a restore or recovery',
+  'all-rolled-back': 'All machines are rolled back to an older image',
+  'mount-hid-data': 'A node first starts before its data disk is mounted',
+  'disk-rolled-back': 'One disk is rolled back',
+  'damaged-segment': 'A change log segment is deleted or damaged',
+  'wrong-clocks': 'Several clocks are wrong',
+  'old-majority-returned': 'The old majority returns',
+  'old-majority-isolated': 'The old majority has quorum',
+  'recovered-twice': 'You run `e2d recover` on two nodes',
+  'looks-like-first-start': 'There is no backup store and no `--cluster-exists`',
+  'restarted-after-shutdown': 'After a clean shutdown, the old cluster restarts',
+  'unnoticed-copy': 'A cluster is lost before it has noticed a copy',
+  'unnoticed-clone': 'Cloned machines share the backup store',
+  'joined-unrelated-cluster': 'An unrelated cluster reaches the gossip',
+  'majority-lost': 'A majority of disks is lost',
+  'restore-waits': 'All disks are lost, and an identity file is lost',
+  'standby-with-old-data': 'A standby node still has the data of a removed member',
+  'partly-switched-to-tls': 'All disks are lost when only some nodes have switched to TLS',
+  'node-gone': 'A machine or its e2d is permanently gone',
+  'missed-ca-rotation': 'A node was not a member during a CA rotation',
+  'voter-failed-during-removal': 'Another voter fails just after e2d has checked quorum',
+  'removal-limit': 'The hourly removal limit is reached',
+  'repeated-disk-loss': 'One machine loses its disk repeatedly',
+} as const;
+
+export type KnownRisk = keyof typeof knownRiskRows;
