@@ -1,4 +1,5 @@
 import type { ClientHttp2Stream } from 'node:http2';
+import { noteSpentBuffer } from '../../../base/files/spent-buffers.ts';
 import { BlockQueue } from './block-queue.ts';
 import type { EndpointTls } from './connection.ts';
 import type { SnapshotStream } from './endpoint.ts';
@@ -79,6 +80,7 @@ class SnapshotReader {
     try {
       for (let block = await this.#queue.take(); block !== null; block = await this.#queue.take()) {
         yield block;
+        noteSpentBuffer(block.length);
       }
     } finally {
       this.close();

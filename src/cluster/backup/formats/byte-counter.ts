@@ -1,4 +1,5 @@
 import { createHash, type Hash } from 'node:crypto';
+import { noteSpentBuffer } from '../../../base/files/spent-buffers.ts';
 
 /** Counts the bytes of a stream as they pass through, and by default also hashes them. */
 export class ByteCounter {
@@ -14,6 +15,7 @@ export class ByteCounter {
       this.#hash?.update(chunk);
       this.#count += chunk.length;
       yield chunk;
+      noteSpentBuffer(chunk.length);
     }
   }
 

@@ -4,6 +4,7 @@ import {
   emptySnapshotError,
   UnknownFormatError,
 } from '../../../base/errors/format-errors.ts';
+import { noteSpentBuffer } from '../../../base/files/spent-buffers.ts';
 import { boltHeaderBytes, hasBoltHeader, sectorBytes, trailerBytes } from './bolt.ts';
 
 export interface ContentSummary {
@@ -33,6 +34,7 @@ export class ContentCheck {
   add(chunk: Uint8Array): void {
     if (this.#start.length < boltHeaderBytes) this.#addStart(chunk);
     this.#bytes += chunk.length;
+    noteSpentBuffer(chunk.length);
     if (chunk.length < trailerBytes) {
       const joined = Buffer.concat([this.#tail, chunk]);
       const hashableBytes = Math.max(0, joined.length - trailerBytes);

@@ -1,0 +1,24 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+
+/** Small streams leave too little garbage to matter. */
+const firstCollectionBytes = 64 * 2 ** 20;
+const bytesBetweenCollections = 2 * 2 ** 20;
+
+let bytesLeft = firstCollectionBytes;
+let collect: NodeJS.GCFunction | undefined;
+
+/**
+ * Call this for each chunk of a database. Such a stream creates large buffers but few objects, so
+ * Node.js rarely collects its young objects, and scans the whole heap for every 10 MB instead.
+ */
+export function noteSpentBuffer(bytes: number): void {
+  bytesLeft -= bytes;
+  if (bytesLeft > 0) return;
+  bytesLeft = bytesBetweenCollections;
+  if (collect === undefined) {
+    setFlagsFromString('--expose-gc');
+    collect = runInNewContext('globalThis.gc');
+  }
+  collect?.({ type: 'minor' });
+}
