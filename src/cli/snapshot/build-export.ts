@@ -7,6 +7,7 @@ import { type RevisionBump, revisionBumpFor } from '../../../machines/backup/rev
 import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
 import { readDatabaseEnd } from '../../adapters/etcd/data-dir/database-end.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { noteSpentBuffer } from '../../base/files/spent-buffers.ts';
 import { syncDirectory } from '../../base/files/sync-directory.ts';
 import { nameOfPlan } from '../../cluster/backup/change-log/point-names.ts';
 import { readStoredRevisions } from '../../cluster/backup/listing/latest-logs.ts';
@@ -22,6 +23,7 @@ import {
 import { prepareExport } from '../../cluster/restore/offline/prepare-export.ts';
 import { snapshotTool } from '../../cluster/restore/offline/snapshot-tool.ts';
 import { refuseNewerSnapshot } from '../../cluster/restore/refuse-newer.ts';
+import { traced } from '../../cluster/restore/traced.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag, isOn } from '../own-flags.ts';
 import { type DatabaseState, exportWarnings, readDatabaseState } from './export-warnings.ts';
@@ -73,6 +75,8 @@ async function build(plan: RestorePlan, context: BuildContext): Promise<BuiltFil
   let stored: DatabaseState = { sizeBytes: 0, alarms: [] };
   const fetched = await fetchPlan(plan, {
     ...context,
+    // etcd then builds a new file, which is synced when it is sealed.
+    isScratch: needsEtcd,
     skipsVerification: isOn('skip-verification', invocation),
     binaries: async () => binaries ?? locate(),
     onSnapshot: async () => {
@@ -107,11 +111,12 @@ async function prepare(
   const bump =
     amount === undefined ? null : revisionBumpFor(point, amount, await readStoredRevisions(backup));
   context.onDefragment(size);
-  await prepareExport({
+  const preparing = prepareExport({
     ...{ file, workDir, binaries, signal },
     integrity: context.hasTrailer ? 'known' : 'pages',
     bump: bump && { revision: bump.revision, binaries: await etcdThatBumps(context) },
   });
+  await traced('defragmentation', preparing);
   return bump;
 }
 
@@ -125,9 +130,10 @@ async function etcdThatBumps(context: BuildContext & { readonly binaries: EtcdBi
 /** Appends the SHA-256 that etcd's own snapshots end with. Some restore tools require it. */
 async function seal(path: string, hasTrailer: boolean, signal: AbortSignal) {
   const hash = createHash('sha256');
-  for await (const chunk of createReadStream(path)) {
+  for await (const chunk of createReadStream(path, { highWaterMark: 2 ** 20 })) {
     signal.throwIfAborted();
     hash.update(chunk);
+    noteSpentBuffer(chunk.length);
   }
   if (!hasTrailer) {
     const trailer = hash.copy().digest();

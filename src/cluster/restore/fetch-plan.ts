@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { channel } from 'node:diagnostics_channel';
 import { rm } from 'node:fs/promises';
 import type {
   StoredRevision,
@@ -21,6 +20,7 @@ import { type FetchRequest, fetchSnapshot } from '../backup/snapshots/fetch-snap
 import { type DigestCheck, digestCheckFor } from './digest-check.ts';
 import { replayChanges } from './offline/replay-changes.ts';
 import { refuseNewerSnapshot } from './refuse-newer.ts';
+import { traced } from './traced.ts';
 
 /** How many of a plan's revisions have been replayed. */
 export interface ReplayProgress {
@@ -77,7 +77,7 @@ export async function fetchPlan(
   const binaries = ranges.length === 0 ? null : await request.binaries();
   if (binaries !== null) refuseNewerSnapshot(entry, binaries);
   await rm(request.to, { force: true });
-  const unpacked = await steps.fetchSnapshot(entry, request.snapshots, request);
+  const unpacked = await traced('download', steps.fetchSnapshot(entry, request.snapshots, request));
   const { contentSha256, hasTrailer } = unpacked;
   await request.onSnapshot?.();
   const snapshotOnly = { seen: null, sha256: contentSha256, hasTrailer, warnings: [] };
@@ -111,12 +111,6 @@ export async function fetchPlan(
     .update(`${contentSha256} ${revision} ${digest}`)
     .digest('hex');
   return { ...replayed, sha256, hasTrailer: false, verifiedRevision };
-}
-
-/** Lets a profiler or a benchmark time a step, in a node and in a command alike. */
-function traced<T>(step: 'replay' | 'verification', work: Promise<T>): Promise<T> {
-  channel('e2d.restore').publish({ step, work });
-  return work;
 }
 
 /** A record that names another key, or none, could hold digests that anyone has written. */

@@ -148,7 +148,7 @@ async function attempt(
   try {
     await rm(file, { force: true });
     const progress = { ...(onProgress && { onProgress }), ...(onReplay && { onReplay }) };
-    const request = { to: file, signal, ...progress };
+    const request = { to: file, isScratch: true, signal, ...progress };
     const backup = await BackupReader.open(snapshots, { signal });
     const fetch = () =>
       fetchFor(entry, { ...request, backup, snapshots, workDir, binaries, clock });

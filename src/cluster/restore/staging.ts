@@ -17,6 +17,7 @@ import { snapshotTool } from './offline/snapshot-tool.ts';
 import { verifyRestoredDataDir } from './offline/verify-restored-data-dir.ts';
 import { RepeatedFailure } from './repeated-failure.ts';
 import { type ClusterPeer, readMembersOrEmpty } from './restore-peers.ts';
+import { traced } from './traced.ts';
 
 export interface StagedContent {
   readonly sha256: string;
@@ -97,7 +98,10 @@ export class RestoreStaging {
   ): Promise<PinnedSnapshot> {
     const tool = await this.#snapshotTool(bounds.signal);
     try {
-      const { revision } = await tool.status(this.#contentPath(sha256), bounds);
+      const { revision } = await traced(
+        'verification',
+        tool.status(this.#contentPath(sha256), bounds),
+      );
       return { id, sha256, revision, ...((await tool.canBump(bounds)) ? {} : { jumps: 0 }) };
     } catch (error) {
       await this.#removeContent(sha256);
