@@ -2,7 +2,7 @@
  * Takes plain etcd, `e2d backup` and three managed members through the events of a production day,
  * under load. README.md has the method and the options.
  */
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -26,7 +26,7 @@ const { values } = parseArgs({
     megabytes: { type: 'string', default: '400' },
     runs: { type: 'string', default: '1' },
     seconds: { type: 'string', default: '30' },
-    rate: { type: 'string', default: '300' },
+    rate: { type: 'string', default: '200' },
     phases: { type: 'string', default: phaseNames.join() },
     sides: { type: 'string', default: sideNames.join() },
     dir: { type: 'string', default: join(tmpdir(), 'e2d-day') },
@@ -85,6 +85,8 @@ async function measureSide(name: keyof typeof sides, seed: string): Promise<void
     console.error(`The side "${name}" failed.`, error);
     process.exitCode = 1;
   } finally {
+    for (const [index, { log }] of side.daemons().entries())
+      writeFileSync(join(options.dir, `${name}-${index}.log`), log());
     await side.destroy();
   }
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { BackupProcess } from '../../test/support/backup-process.ts';
 import { awaitBackup } from './backup-watch.ts';
 import { plainEtcd } from './plain-etcd.ts';
-import type { Side } from './side.ts';
+import type { Daemon, Side } from './side.ts';
 import { startProxies, startStore } from './surroundings.ts';
 import { clientFlags, runLong } from './traced-e2d.ts';
 
@@ -21,7 +21,7 @@ export async function backedUpEtcd(seed: string): Promise<Side> {
     runLong(store.e2d, 'snapshot', ...args, '--state-dir', backup?.stateDir ?? '');
   const side: Side = {
     ...plain,
-    daemons: () => (backup === null ? [] : [backup]),
+    daemons: () => (backup === null ? [] : [daemonOf(backup)]),
     async start() {
       await plain.start();
       const tls = clientFlags(plain.client);
@@ -47,4 +47,8 @@ export async function backedUpEtcd(seed: string): Promise<Side> {
     },
   };
   return side;
+}
+
+function daemonOf(backup: BackupProcess): Daemon {
+  return { pid: backup.pid, log: () => backup.log, report: () => backup.report() };
 }

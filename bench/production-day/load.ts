@@ -1,9 +1,17 @@
 import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import type { ClientHttp2Session } from 'node:http2';
 import { setTimeout as pause } from 'node:timers/promises';
 import { largest } from '../../machines/largest.ts';
 import { createEtcdEndpoint } from '../../src/adapters/etcd/client/create-endpoint.ts';
 import type { EtcdEndpoint } from '../../src/adapters/etcd/client/endpoint.ts';
+import {
+  dialHttp2,
+  grpcRequest,
+  grpcResponse,
+} from '../../src/adapters/etcd/client/grpc-over-http2.ts';
+import { decodeMessage } from '../../src/adapters/etcd/client/messages.ts';
+import { type Field, message } from '../../src/adapters/etcd/data-dir/protobuf.ts';
 import { waitUntil } from '../../test/support/wait-until.ts';
 import { withinMs } from '../plain-cluster.ts';
 import { keyAt, newValue } from './database.ts';
@@ -20,6 +28,8 @@ const leaseSeconds = 20;
  */
 export class Load {
   readonly #endpoints: readonly EtcdEndpoint[];
+  readonly #sessions = new Map<EtcdEndpoint, ClientHttp2Session>();
+  readonly #dial: (url: string) => ClientHttp2Session;
   readonly #down = new Set<EtcdEndpoint>();
   readonly #writes: { revision: number; atMs: number; tookMs: number }[] = [];
   readonly #keyCount: number;
@@ -35,6 +45,7 @@ export class Load {
       key: readFileSync(client.key),
     };
     this.#keyCount = keyCount;
+    this.#dial = (url) => dialHttp2(url, tls).on('error', () => undefined);
     this.#endpoints = members.map(({ gateway }) =>
       createEtcdEndpoint(`https://${gateway.endpoint}`, { tls, timeoutMs: 60_000 }),
     );
@@ -74,6 +85,7 @@ export class Load {
     this.#isClosed = true;
     clearInterval(this.#timer);
     for (const endpoint of this.#endpoints) endpoint.close();
+    for (const session of this.#sessions.values()) session.destroy();
   }
 
   async #write(index: number): Promise<void> {
@@ -83,15 +95,28 @@ export class Load {
     const isEvent = index % writesPerEvent === 0;
     const key = isEvent ? `/registry/events/event-${index}` : keyAt(randomInt(this.#keyCount));
     let leaseId = isEvent ? await this.#lease : null;
-    const result = await this.#send(index, (endpoint) => {
-      const put = { kind: 'put', key, value: newValue(), ...(leaseId && { leaseId }) } as const;
+    const revision = await this.#send(index, (endpoint) => {
+      const putting = this.#put(endpoint, key, leaseId);
       // The lease may have expired before a retry.
       leaseId = null;
-      return endpoint.transact({ conditions: [], success: [put] });
+      return putting;
     });
     const atMs = performance.now();
-    if (result)
-      this.#writes.push({ revision: Number(result.revision), atMs, tookMs: atMs - startedAtMs });
+    if (revision !== null) this.#writes.push({ revision, atMs, tookMs: atMs - startedAtMs });
+  }
+
+  /** The gRPC library would use more CPU than an etcd member, on the same cores. */
+  async #put(endpoint: EtcdEndpoint, key: string, leaseId: string | null): Promise<number> {
+    const session = this.#sessions.get(endpoint) ?? this.#dial(endpoint.url);
+    this.#sessions.set(endpoint, session);
+    const put: readonly Field[] = [
+      [1, Buffer.from(key)],
+      [2, newValue()],
+      [3, BigInt(leaseId ?? 0)],
+    ];
+    const request = grpcRequest(session, 'KV/Txn', { message: message([2, [[2, put]]]) });
+    const { header } = decodeMessage('TxnResponse', await grpcResponse(request));
+    return header?.revision.toNumber() ?? 0;
   }
 
   /** Retries until the request succeeds. Null if the load is closed first. */
@@ -118,6 +143,8 @@ export class Load {
   async #awaitMember(endpoint: EtcdEndpoint): Promise<void> {
     if (this.#down.has(endpoint)) return;
     this.#down.add(endpoint);
+    this.#sessions.get(endpoint)?.close();
+    this.#sessions.delete(endpoint);
     const serves = () => this.#isClosed || endpoint.linearizableRead().then(() => true);
     await waitUntil(serves, { what: `${endpoint.url} serves`, withinMs });
     this.#down.delete(endpoint);

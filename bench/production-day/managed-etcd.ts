@@ -28,7 +28,8 @@ export async function managedEtcd(seed: string): Promise<Side> {
   const side: Side = {
     members: nodes,
     client: cluster.tls!.client,
-    daemons: () => nodes.map((node) => ({ pid: node.e2dPid, report: () => node.report() })),
+    daemons: () =>
+      nodes.map((node) => ({ pid: node.e2dPid, log: () => node.log, report: () => node.report() })),
     async start() {
       await startNodes(nodes, '--restore-from', seed);
       await side.settle();

@@ -2,11 +2,11 @@ import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { z } from 'zod';
 
 export const sideNames = ['etcd', 'backup', 'run'] as const;
-/** The snapshot comes first, so that the restores have changes to replay. */
+/** The restore test has one snapshot to test, and the steady writes to replay. */
 export const phaseNames = [
-  'snapshot',
   'steady',
   'restore-test',
+  'snapshot',
   'restart',
   'lost-disk',
   'total-loss',
@@ -18,6 +18,8 @@ export const figureTitles = {
   replaySeconds: 'Of that, replay, s',
   verificationSeconds: 'Of that, verification, s',
   netSeconds: 'Net time, s',
+  downloadSeconds: 'Of the net time, download and decryption, s',
+  defragmentationSeconds: 'Of the net time, compaction and defragmentation, s',
   longestMs: 'Longest write, ms',
   p99Ms: '99th percentile of writes, ms',
   writes: 'Writes',

@@ -5,6 +5,7 @@ import type { ExpectedMember } from '../../test/support/healthy-view.ts';
 /** A running `e2d run` or `e2d backup`. */
 export interface Daemon {
   readonly pid: number | null | undefined;
+  log(): string;
   report(): Promise<StatusReport>;
 }
 

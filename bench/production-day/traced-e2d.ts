@@ -13,7 +13,7 @@ const traceFile = () => join(tmpdir(), 'trace.jsonl');
 const entrySchema = z.object({
   pid: z.number(),
   atMs: z.number(),
-  name: z.enum(['replay', 'verification', 'memory']),
+  name: z.enum(['download', 'replay', 'verification', 'defragmentation', 'memory']),
   value: z.number(),
 });
 
@@ -58,6 +58,8 @@ export function tracedSince(sinceMs: number) {
       .filter(({ name, pid }) => name === step && pid === lastPid)
       .reduce((sum, { value }) => sum + value, 0);
   return {
+    downloadSeconds: secondsOf('download'),
+    defragmentationSeconds: secondsOf('defragmentation'),
     replaySeconds: secondsOf('replay'),
     verificationSeconds: secondsOf('verification'),
     commandMb: largest([0, ...entries.map(({ name, value }) => (name === 'memory' ? value : 0))]),
