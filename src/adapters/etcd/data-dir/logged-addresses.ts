@@ -2,10 +2,18 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import type { MemberId } from '../../../../machines/facts.ts';
 import { jsonOrNull } from '../../../base/errors/json-or-null.ts';
-import { readFields, readWritten, recordsIn, recordTypes, walNamesIn } from './wal-records.ts';
+import {
+  bytesIn,
+  integerIn,
+  readFields,
+  readWritten,
+  recordsIn,
+  recordTypes,
+  walNamesIn,
+} from './wal-records.ts';
 
 /** The type of a membership change entry {Type = 1, Data = 4}. */
-const confChangeEntry = 1n;
+const confChangeEntry = 1;
 /** The type of a removal in a change {Type = 2, NodeID = 3, Context = 4}. */
 const removal = 1n;
 
@@ -23,8 +31,7 @@ export async function readLoggedAddresses(
   for (const name of (await walNamesIn(directory)).slice(-2)) {
     const bytes = await readWritten(join(directory, name));
     for (const record of recordsIn(bytes)) {
-      // Normal entries have type 0, and can be skipped after their first byte.
-      if (record.type !== recordTypes.entry || record.data[0] !== 0x08) continue;
+      if (record.type !== recordTypes.entry) continue;
       const change = changeIn(record.data);
       if (change !== null) found.set(...change);
     }
@@ -33,10 +40,8 @@ export async function readLoggedAddresses(
 }
 
 function changeIn(entry: Buffer): [MemberId, readonly string[]] | null {
-  const fields = readFields(entry);
-  const data = fields.get(4);
-  if (fields.get(1) !== confChangeEntry || !Buffer.isBuffer(data)) return null;
-  const change = readFields(data);
+  if (integerIn(entry, 1) !== confChangeEntry) return null;
+  const change = readFields(bytesIn(entry, 4));
   const [id, context] = [change.get(3), change.get(4)];
   if (change.get(2) === removal || typeof id !== 'bigint' || !Buffer.isBuffer(context)) return null;
   const member = contextSchema.safeParse(jsonOrNull(context.toString('utf8')));

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import {
   indexIn,
+  integerIn,
   readFields,
   readWritten,
   recordsIn,
@@ -50,11 +51,11 @@ export async function readRequestsAfter(
     const bytes = await readWritten(join(directory, name));
     for (const walRecord of recordsIn(bytes)) {
       if (walRecord.type !== recordTypes.entry) continue;
-      const entry = entryIn(walRecord.data);
-      if (entry.index <= index) {
+      if (integerIn(walRecord.data, entryFields.index) <= index) {
         entries = [];
         continue;
       }
+      const entry = entryIn(walRecord.data);
       // An entry replaces those at and after its index.
       if ((entries.at(-1)?.index ?? 0) >= entry.index) {
         entries = entries.filter((one) => one.index < entry.index);

@@ -2,7 +2,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { LogEnd } from '../../../../machines/facts.ts';
 import { nullIfMissing } from '../../../base/files/missing.ts';
-import { readFields, recordAt, recordTypes, walNamesIn } from './wal-records.ts';
+import { integerIn, recordAt, recordTypes, walNamesIn } from './wal-records.ts';
 
 /** The bytes to read at a time. A WAL file has 64 MB or more, and entry contents are skipped. */
 const windowBytes = 1024 * 1024;
@@ -60,7 +60,5 @@ async function endsOf(file: FileHandle, before: Ends): Promise<Ends> {
 }
 
 function logEndIn(data: Buffer, termField: number, indexField: number): LogEnd {
-  const fields = readFields(data);
-  const numberIn = (field: number) => Number(fields.get(field) ?? 0);
-  return { term: numberIn(termField), index: numberIn(indexField) };
+  return { term: integerIn(data, termField), index: integerIn(data, indexField) };
 }

@@ -1,5 +1,6 @@
 import { open, readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { FieldCursor } from './field-cursor.ts';
 import { isNested, nestedWalName } from './member-layout.ts';
 
 /** The types of the records in etcd's write-ahead log (field 1 of each). */
@@ -32,6 +33,7 @@ export interface WalRecord {
   readonly nextOffset: number;
 }
 
+const noBytes: Buffer = Buffer.alloc(0);
 const chunkBytes = 1024 * 1024;
 
 /**
@@ -69,10 +71,10 @@ export async function readWritten(path: string): Promise<Buffer> {
 
 /** Returns where the record at an offset ends and where the next one begins. Null at the zeros. */
 function frameAt(bytes: Buffer, offset: number) {
-  const frame = bytes.readBigUInt64LE(offset);
-  if (frame === 0n) return null;
-  const paddingBytes = frame >> 63n === 1n ? Number((frame >> 56n) & 7n) : 0;
-  const end = offset + frameHeaderBytes + Number(BigInt.asUintN(56, frame));
+  const [low, high] = [bytes.readUInt32LE(offset), bytes.readUInt32LE(offset + 4)];
+  if (low === 0 && high === 0) return null;
+  const paddingBytes = high >>> 31 === 1 ? (high >>> 24) & 7 : 0;
+  const end = offset + frameHeaderBytes + low + (high & 0xffffff) * 2 ** 32;
   return { end, nextOffset: end + paddingBytes };
 }
 
@@ -84,15 +86,15 @@ export function recordAt(bytes: Buffer, offset: number): WalRecord | null {
   if (offset + frameHeaderBytes > bytes.length) return null;
   const frame = frameAt(bytes, offset);
   if (frame === null) return null;
-  const fields = readFields(bytes.subarray(offset + frameHeaderBytes, frame.end));
-  const [type, crc, data] = [fields.get(1), fields.get(2), fields.get(3)];
-  return {
-    type: typeof type === 'bigint' ? Number(type) : 0,
-    data: Buffer.isBuffer(data) ? data : Buffer.alloc(0),
-    crc: typeof crc === 'bigint' ? Number(crc) : 0,
-    isWhole: frame.end <= bytes.length,
-    nextOffset: frame.nextOffset,
-  };
+  const { end, nextOffset } = frame;
+  const record = { type: 0, crc: 0, data: noBytes, isWhole: end <= bytes.length, nextOffset };
+  const field = new FieldCursor(bytes, offset + frameHeaderBytes, Math.min(end, bytes.length));
+  while (field.next()) {
+    if (field.number === 1) record.type = field.toNumber();
+    if (field.number === 2) record.crc = field.toNumber();
+    if (field.number === 3) record.data = field.isBytes ? field.toBytes() : noBytes;
+  }
+  return record;
 }
 
 /** Yields the records of a file from its start, up to the first one that is incomplete. */
@@ -111,32 +113,17 @@ export function* recordsIn(bytes: Buffer): Generator<WalRecord> {
  */
 export function readFields(message: Buffer): Map<number, bigint | Buffer> {
   const fields = new Map<number, bigint | Buffer>();
-  let offset = 0;
-  const varint = (): bigint | null => {
-    // Tags and most lengths have one byte, and need no slow BigInt arithmetic.
-    const first = message[offset] ?? 0x80;
-    if (first < 0x80) {
-      offset += 1;
-      return BigInt(first);
-    }
-    let value = 0n;
-    for (let shift = 0n; offset < message.length && shift < 70n; shift += 7n) {
-      const byte = message.readUInt8(offset++);
-      value |= BigInt(byte & 0x7f) << shift;
-      if (byte < 0x80) return BigInt.asUintN(64, value);
-    }
-    return null;
-  };
-  for (;;) {
-    const [tag, value] = [varint(), varint()];
-    if (tag === null || value === null) return fields;
-    const field = Number(tag >> 3n);
-    if ((tag & 7n) === 0n) fields.set(field, value);
-    else if ((tag & 7n) === 2n) {
-      fields.set(field, message.subarray(offset, offset + Number(value)));
-      offset += Number(value);
-    } else return fields;
-  }
+  for (const field = new FieldCursor(message); field.next(); )
+    fields.set(field.number, field.isBytes ? field.toBytes() : field.toBigInt());
+  return fields;
+}
+
+/** Returns the number in a field of a protobuf message. As in protobuf, an absent field is 0. */
+export function integerIn(message: Buffer, number: number): number {
+  let value = 0;
+  for (const field = new FieldCursor(message); field.next(); )
+    if (field.number === number) value = field.toNumber();
+  return value;
 }
 
 /** Returns the bytes in a field of a protobuf message. As in protobuf, an absent field is empty. */
