@@ -19,9 +19,11 @@ const noLaunch: EtcdLaunch = {
 export function launchRequest(context: MemberContext): EffectInput<'launchEtcd'> {
   const { launch, identity, data, failedStarts, lastExit } = context;
   const { isRestored, ...baseLaunch } = { ...(launch ?? noLaunch), ...settingsOfLaunch(context) };
+  // S36: the peers serve during a planned restart, so etcd's own check is enough.
+  const isFirstStart = isRestored && !isPlannedRestart(context);
   // When two members differ, it is unknown which one is damaged. This member may be the third,
   // which settles that.
-  const skipsDataCheck = failedStarts === 0 ? isRestored : lastExit?.kind === 'disputed-data';
+  const skipsDataCheck = failedStarts === 0 ? isFirstStart : lastExit?.kind === 'disputed-data';
   return {
     launch: skipsDataCheck ? { ...baseLaunch, isRestored: true } : baseLaunch,
     name: identity.name,
@@ -31,14 +33,18 @@ export function launchRequest(context: MemberContext): EffectInput<'launchEtcd'>
   };
 }
 
+function isPlannedRestart({ restart, data }: MemberContext): boolean {
+  return restart.turn?.isUsed === true && data.kind === 'readable';
+}
+
 function launchReason(context: MemberContext): ReturnType<typeof because> {
-  const { failedStarts, lastExit, restart, data } = context;
+  const { failedStarts, lastExit } = context;
   if (failedStarts > 0) {
     const exit = lastExit?.sentence ?? 'before it started';
     return because('S9', `etcd exited (${exit}), and its data is still on this node`);
   }
   // A planned restart makes no new decision, so the last decision does not explain it.
-  return restart.turn?.isUsed && data.kind === 'readable'
+  return isPlannedRestart(context)
     ? because('S14', 'etcd was stopped for a planned restart, and starts again with its data')
     : reasonFromDecision(context);
 }

@@ -1,8 +1,9 @@
-/** An input field that an earlier release did not have. Its logs cannot say what it should be. */
-export interface NewField {
+/** An input field that an earlier release did not have, or set where it is now absent. */
+export interface ChangedField {
   /** The source of the effect. */
   readonly src: string;
   readonly path: string;
+  readonly isDropped?: true;
   /** Limits the allowance to some of the replayed inputs. */
   readonly when?: (input: unknown) => boolean;
 }
@@ -16,7 +17,7 @@ export type ChangedTimer =
 
 /** The differences from a log that replay accepts without reporting them. */
 export interface Allowances {
-  readonly fields: readonly NewField[];
+  readonly fields: readonly ChangedField[];
   readonly timers: readonly ChangedTimer[];
 }
 
@@ -49,6 +50,19 @@ const changes: readonly (Allowances & { readonly revision: number })[] = [
     fields: [],
     // The backup continues while the node decides, restores or stops (S30).
     timers: [{ id: 'nextBackup', insteadOf: null }],
+  },
+  {
+    revision: 4,
+    // A restored member no longer skips etcd's initial check at each planned restart.
+    fields: [
+      {
+        src: 'launchEtcd',
+        path: 'input.launch.isRestored',
+        isDropped: true,
+        when: (input) => Object(input).reason?.rule === 'S14',
+      },
+    ],
+    timers: [],
   },
 ];
 

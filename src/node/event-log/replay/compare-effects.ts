@@ -85,10 +85,10 @@ function differingPart(
   if (expected?.kind !== actual?.kind) return '';
   if (expected?.kind !== 'start' || actual?.kind !== 'start') return null;
   if (expected.src !== actual.src) return 'src';
-  const newFields = fields
-    .filter(({ src, when }) => src === actual.src && (when?.(actual.input) ?? true))
-    .map(({ path }) => path);
-  return differingField('input', expected.input ?? {}, actual.input ?? {}, newFields);
+  const changedFields = fields.filter(
+    ({ src, when }) => src === actual.src && (when?.(actual.input) ?? true),
+  );
+  return differingField('input', expected.input ?? {}, actual.input ?? {}, changedFields);
 }
 
 /** Compares the fields of both sides, because many decisions are optional fields. */
@@ -96,18 +96,19 @@ function differingField(
   path: string,
   recorded: unknown,
   replayed: unknown,
-  newFields: readonly string[],
+  changedFields: Allowances['fields'],
 ): string | null {
   const name = path.slice(path.lastIndexOf('.') + 1);
   if (messageFields.has(name)) return null;
   if (messageOrCodeFields.has(name) && isProse(recorded) && isProse(replayed)) return null;
-  if (recorded === undefined && newFields.includes(path)) return null;
+  const change = changedFields.find((field) => field.path === path);
+  if (change && (change.isDropped ? replayed : recorded) === undefined) return null;
   if (!isObject(recorded) || !isObject(replayed) || mapFields.has(name)) {
     return sameJson(recorded ?? null, replayed ?? null) ? null : path;
   }
   if (lengthOf(recorded) !== lengthOf(replayed)) return path;
   for (const key of Object.keys({ ...recorded, ...replayed })) {
-    const field = differingField(`${path}.${key}`, recorded[key], replayed[key], newFields);
+    const field = differingField(`${path}.${key}`, recorded[key], replayed[key], changedFields);
     if (field !== null) return field;
   }
   return null;

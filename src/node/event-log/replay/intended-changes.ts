@@ -3,7 +3,7 @@ import { reasonOf } from '../../../../machines/runtime/reason.ts';
 import { nextStep, type Step } from '../../../../machines/runtime/step.ts';
 import { timerEvent } from '../../../../machines/runtime/timers.ts';
 import type { Entry } from '../entry.ts';
-import type { NewField } from './allowances.ts';
+import type { ChangedField } from './allowances.ts';
 import type { ReplayedStep } from './run-fold.ts';
 
 type Outcome = Pick<Step, 'snapshot' | 'effects'>;
@@ -15,7 +15,7 @@ export interface IntendedChange {
   readonly revision: number;
   readonly reason: string;
   /** Input fields that are accepted only in a step that this change explains. */
-  readonly newFields?: readonly NewField[];
+  readonly newFields?: readonly ChangedField[];
   /**
    * Returns the step as the earlier release took it, or null if this change does not apply. The
    * result is compared with the log like any other step, and the replay continues from it.

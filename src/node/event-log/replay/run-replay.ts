@@ -4,7 +4,7 @@ import { firstEvent, firstStep, nextStep, type Step } from '../../../../machines
 import { statePath } from '../../../../machines/state-path.ts';
 import { textOf } from '../../../base/errors/e2d-error.ts';
 import type { Entry, Header } from '../entry.ts';
-import { allowancesFor, type NewField } from './allowances.ts';
+import { allowancesFor, type ChangedField } from './allowances.ts';
 import { compareEffects } from './compare-effects.ts';
 import type { Divergence, EffectDifference } from './divergence.ts';
 import { type IntendedChange, intendedChanges } from './intended-changes.ts';
@@ -138,7 +138,7 @@ export class RunReplay {
 
   #difference(
     { entry, effects, snapshot }: ReplayedStep,
-    newFields: readonly NewField[] = [],
+    newFields: readonly ChangedField[] = [],
   ): EffectDifference | null {
     // When the node has ended, the driver cancels everything, whether the step lists it or not.
     const running = snapshot.status === 'active' ? this.#running : new Set<string>();

@@ -19,7 +19,7 @@ describe('a segment', () => {
     expect(JSON.parse((await recording.lines())[0] ?? '')).toEqual({
       format: 'e2d-events',
       version: 2,
-      decisionRevision: 3,
+      decisionRevision: 4,
       run: 'nonce-a',
       segment: 1,
       node: 'asked',

@@ -91,3 +91,12 @@ test('a delay is described in whole milliseconds', () => {
     'schedule timer.pause in 245172 ms',
   );
 });
+
+test('only an older log may skip the initial check, and only at a planned restart', () => {
+  const differs = (rule: string, revision: number) => {
+    const effects = (fields: object) => [start({ launch: fields, reason: { rule } }, 'launchEtcd')];
+    const allowed = allowancesFor(revision);
+    return compareEffects(effects({ isRestored: true }), effects({}), running, allowed) !== null;
+  };
+  expect([differs('S14', 3), differs('S14', 4), differs('S9', 3)]).toEqual([false, true, true]);
+});
