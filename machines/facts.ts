@@ -116,6 +116,8 @@ export interface Peer {
   readonly certificatesFail?: true;
   /** Its etcd runs, but rejects the credentials of its e2d. */
   readonly isLockedOut?: true;
+  /** It has `--initial-auth`, and has not yet registered in its new cluster. */
+  readonly awaitsAuth?: true;
   /** Its etcd runs, or would start, with `--max-learners=0`. A new learner would crash it. */
   readonly forbidsLearners?: true;
   /** Its etcd has crashed several times in the last minutes. */
@@ -367,8 +369,8 @@ export interface Identity extends ClusterDesiredState {
   /** The rollback plan that an operator cancelled on this node. It is never acknowledged again. */
   readonly calledOff?: string;
   /**
-   * This founding member restarted with `--initial-auth` before it had registered, so
-   * authentication may still be off. Cleared once it has read the cluster record (S18).
+   * `--initial-auth` may be unfinished: this founder restarted before it had registered, or this
+   * node joined before any founder had. Cleared once it has read the cluster record (S18).
    */
   readonly awaitsAuth?: true;
   /** The bootstrap plan this node acknowledged, kept until the cluster is known to exist. */

@@ -15,6 +15,7 @@ import { isAccessDenied, ownStatus, quorumIsHeld } from '../local-member/status.
 import { checkOf, isBeingChecked, reportOfCheck } from '../recovery/survivor.ts';
 import { cannotGoBack } from '../restore-requests/claims.ts';
 import { announcedSettings } from '../rolling-restart/progress.ts';
+import { owesInitialAuth } from './initial-auth.ts';
 
 /**
  * What a node publishes about itself in gossip metadata. It is all that its peers know about it.
@@ -64,6 +65,7 @@ export function announcementOf(snapshot: Announced): Announcement {
     certificatesFail: flag(context.certificates.reading?.isUnusable),
     etcdCrashLoops: flag(isInCrashLoop(context)),
     isLockedOut: flag(isAccessDenied(context)),
+    awaitsAuth: flag(owesInitialAuth(context)),
     hasNoStore: flag(settings.snapshots === null),
     cannotGoBack: flag(cannotGoBack(context)),
     storeIsInDoubt: flag(context.store === 'inDoubt'),

@@ -6,6 +6,7 @@ import { memberAt } from '../quorum.ts';
 import type { SupervisorContext, SupervisorUpdate } from './context.ts';
 import { anyData } from './facts.ts';
 import { withClusterRecord } from './identities.ts';
+import { clusterAwaitsAuth } from './initial-auth.ts';
 import { withClusterFacts } from './peers.ts';
 
 /**
@@ -57,13 +58,21 @@ function withListingCluster({ identity, answer }: SupervisorContext): Identity {
 }
 
 export function becomeLearner(
-  { identity, answer }: SupervisorContext,
+  { identity, answer, peers }: SupervisorContext,
   { members, memberId, clusterId }: Messages['member.admitted'],
 ): SupervisorUpdate {
   const record = answer.kind === 'answers' ? answer.record : null;
+  // This node may write the first record, which tells the founders that authentication is on.
+  const awaitsAuth = record === null && clusterAwaitsAuth({ clusterId, members }, peers);
   return {
     launch: joinLaunch(members, identity),
-    identity: { ...withClusterRecord(identity, record), memberId, clusterId, plan: null },
+    identity: {
+      ...withClusterRecord(identity, record),
+      memberId,
+      clusterId,
+      plan: null,
+      ...(awaitsAuth && { awaitsAuth }),
+    },
   };
 }
 

@@ -19,6 +19,8 @@ export interface NodeSettings extends MachinePlacement {
   readonly hasGossipLabel?: true;
   /** The operator has declared that the cluster exists, so no empty one is created (S7). */
   readonly clusterExists?: true;
+  /** The nodes of a new cluster enable authentication. */
+  readonly initialAuth?: true;
   readonly policy: MembershipPolicy;
   /** The time that a learner must stay within the allowed lag before it is promoted. */
   readonly learnerSteadyMs: number;

@@ -29,6 +29,7 @@ export function settingsOf(
     ...chartFields('node', config),
     ...(config.gossipLabel === null || config.observes ? {} : { hasGossipLabel: true }),
     ...(config.clusterExists && { clusterExists: true }),
+    ...(config.login?.isInitial && { initialAuth: true }),
     policy: { ...chartFields('policy', config), learnerLagMaxEntries: usualLagEntries },
     learnerSteadyMs,
     observationGapMs,

@@ -54,7 +54,7 @@ async function readMachine(resources: NodeResources<Host>, signal: AbortSignal):
   const [saved, hostCheck] = await Promise.all([host.readIdentity(), host.inspectData()]);
   refuseUnreadableRestore(saved, hostCheck.data);
   const known = saved && withIdsOfData(saved, hostCheck.data);
-  let identity = identify(resources, known, hostCheck.data);
+  let identity = await withoutStaleAuthWait(host, identify(resources, known, hostCheck.data));
   // S18: `withIdsOfData` drops the plan, which was the only sign that authentication may be off.
   if (known !== saved && resources.config.login?.isInitial) {
     identity = { ...identity, awaitsAuth: true };
@@ -105,6 +105,14 @@ async function readMachine(resources: NodeResources<Host>, signal: AbortSignal):
     etcdVersion: found.value.version,
     lastEtcdVersion: found.value.last,
   };
+}
+
+/** An earlier release keeps `awaitsAuth` as an unknown field, even after it has registered. */
+async function withoutStaleAuthWait(host: Host, identity: Identity): Promise<Identity> {
+  const { awaitsAuth, ...registered } = identity;
+  const { memberId, clusterId } = identity;
+  if (!awaitsAuth || memberId === null || clusterId === null) return identity;
+  return (await host.hasRegistered?.({ memberId, clusterId })) ? registered : identity;
 }
 
 /**

@@ -42,6 +42,32 @@ export const readinessGuards: readonly Guard[] = [
     },
   },
   {
+    id: 'S18-joiner-finishes-auth',
+    rule: 'S18',
+    guard: 'a node that joins before any founder has registered finishes --initial-auth',
+    prevents: 'Its cluster record makes the founders leave authentication off permanently.',
+    file: 'machines/node/own-member.ts',
+    find: '...(awaitsAuth && { awaitsAuth }),',
+    without: '',
+    caughtBy: {
+      file: 'test/unit/machines/node/initial-auth.test.ts',
+      test: 'S18: a joining node takes over only unfinished --initial-auth',
+    },
+  },
+  {
+    id: 'S18-joiner-leaves-auth-off',
+    rule: 'S18',
+    guard: 'a joining node leaves authentication alone once a member has registered',
+    prevents: 'A deleted cluster record turns authentication on after an operator turned it off.',
+    file: 'machines/node/initial-auth.ts',
+    find: ' && !peers.some(hasRegistered)',
+    without: '',
+    caughtBy: {
+      file: 'test/unit/machines/node/initial-auth.test.ts',
+      test: 'S18: a joining node takes over only unfinished --initial-auth',
+    },
+  },
+  {
     id: 'S22-moved-is-unready',
     rule: 'S22',
     guard: 'a pod with data from another address is not ready without quorum',

@@ -56,6 +56,8 @@ export interface DiskHost {
    * recognize an outdated disk (S2). Null removes the record. Never rejects.
    */
   rememberMember(owner: DataOwner | null): Promise<void>;
+  /** Whether the marker shows that this member has registered. Absent on a simulated machine. */
+  hasRegistered?(member: DataOwner): Promise<boolean>;
   /**
    * Returns true if the last etcd on this data is known to have exited. If not, the disk may be a
    * copy.

@@ -71,6 +71,12 @@ export class LogPositionRecorder {
     if (!isRecorded) await this.remember(owner && { ...owner, index: 0 }).catch(() => undefined);
   }
 
+  /** Only a registered voter records a log position. An unreadable marker proves nothing. */
+  async hasRegistered(member: DataOwner): Promise<boolean> {
+    const { reach = null } = (await readMachineMarker(this.#location).catch(() => null)) ?? {};
+    return reach !== null && reach.index > 0 && isSameMember(reach, member);
+  }
+
   /**
    * Checks whether this machine's marker says that it last ran the member whose data is here. A
    * marker inside the data dir or state dir does not count, because it would be copied with them

@@ -71,6 +71,7 @@ export function realDiskHost(config: NodeConfig, deps: DiskHostDeps) {
     readOwner: () => readOwner(join(dataDir, 'member', 'wal')).catch(() => null),
     rememberReach: (highWaterMark) => recorder.remember(highWaterMark),
     rememberMember: (owner) => recorder.rememberMember(owner),
+    hasRegistered: (member) => recorder.hasRegistered(member),
     hasLastEtcdEnded: () => hasLastEtcdEnded(stateDir, () => recorder.hasRunOwnMember()),
     clearAbandonedStart: () => clearAbandonedStart(dataDir, clock.wallTime()),
     moveDataAside: (cause) => moveAside(dataDir, cause, clock.wallTime()),

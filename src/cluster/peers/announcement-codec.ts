@@ -48,6 +48,7 @@ const flagFields = [
   'isLockedOut',
   'forbidsLearners',
   'certificatesFail',
+  'awaitsAuth',
 ] as const;
 const stages = ['acknowledged', 'committed', 'launched'] as const;
 

@@ -10,7 +10,7 @@ import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { newPasswordProblem, readPassword } from '../../base/files/password-file.ts';
 import { etcdCredentials } from '../certificates/tls.ts';
 
-/** This node has launched a new cluster or a copy, and has not yet registered in it. */
+/** This node is one of the first in a new cluster or a copy, and has not yet registered. */
 export function isFounding(identity: Identity | null): boolean {
   if (identity?.awaitsAuth) return true;
   if (identity?.plan?.stage !== 'launched') return false;
@@ -19,7 +19,7 @@ export function isFounding(identity: Identity | null): boolean {
 }
 
 /**
- * Enables authentication in a cluster that this node has just bootstrapped. Call it before the
+ * Enables authentication in a new cluster that this node founded or joined. Call it before the
  * cluster record is written: a missing record then means that the work may be unfinished (S18).
  * All founding nodes may do this at once. An adopted cluster has no plan, and is left alone (S32).
  * A copy from `--restore-from` is a new cluster too, unless its source had authentication on.

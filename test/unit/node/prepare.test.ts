@@ -63,6 +63,15 @@ test('S22: gossip keys that change while etcd is being installed are still picke
   expect(steps).toEqual(['followed', 'etcd is here', 'left to the chart']);
 });
 
+test('S18: a founder awaits authentication until it has registered in any release', async () => {
+  const member = await savedIdentity({ memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
+  const founder = { ...member, awaitsAuth: true } as const;
+  const script = { identity: founder, survey: readable };
+  expect((await prepare(script)).prepared.identity).toEqual(founder);
+  const { prepared, written } = await prepare({ ...script, hasRegistered: true });
+  expect([prepared.identity, ...written]).toEqual([member, member]);
+});
+
 describe('a node’s identity', () => {
   test('is created and saved on the first start', async () => {
     const { prepared, written } = await prepare({});

@@ -14,6 +14,8 @@ export interface HostScript {
   readonly flags?: Readonly<Record<string, string>>;
   /** Whether the last etcd that used the data is known to have exited. */
   readonly hasEnded?: boolean;
+  /** Whether the marker shows a registered member. */
+  readonly hasRegistered?: boolean;
   /** Whether the persisted plan's snapshot is staged but not yet installed. */
   readonly isStaged?: boolean;
   /** The error that explains why no etcd binary is available. */
@@ -60,6 +62,7 @@ export async function nodeOn(script: HostScript) {
     newNodeId: () => '00000000000a',
     rememberReach: async () => undefined,
     rememberMember: async () => undefined,
+    hasRegistered: async () => script.hasRegistered === true,
     readOwner: async () => null,
     inspectData: async () => survey ?? hostCheck(),
     clearAbandonedStart: async () => {

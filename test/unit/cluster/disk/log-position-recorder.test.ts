@@ -33,6 +33,11 @@ test('S22: a machine remembers its member, unless the marker was copied with the
   }
   expect(await machine.hasRunOwnMember()).toBe(true);
   expect(await copied.hasRunOwnMember()).toBe(false);
+  const owner = { memberId: '3', clusterId: '5' };
+  expect(await machine.hasRegistered(owner)).toBe(false);
+  await machine.remember({ ...owner, index: 9 });
+  expect(await machine.hasRegistered(owner)).toBe(true);
+  expect(await machine.hasRegistered({ ...owner, clusterId: '6' })).toBe(false);
   await machine.rememberMember(null);
   expect(await machine.hasRunOwnMember()).toBe(false);
 });
