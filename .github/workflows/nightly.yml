@@ -27,6 +27,7 @@ jobs:
         step:
           - seeds
           - backup-seeds
+          - pairs
           - mutations
           - fuzz
           - properties

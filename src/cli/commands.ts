@@ -341,9 +341,12 @@ export const commands: readonly Command[] = [
       seeds: option(integer(1, 1_000_000), { help: 'number of seeds to run', default: '100' }),
       from: option(integer(0, 2 ** 31), { help: 'first seed to run', default: '1' }),
       shrink: option(toggle, {
-        help: 'with --seed: reduce a failing seed to a minimal set of faults',
+        help: 'reduce each failing seed to a minimal set of faults',
       }),
       backup: option(toggle, { help: 'simulate e2d backup instead of managed nodes' }),
+      pairs: option(text, {
+        help: 'run pairs of overlapping faults: all, a name such as three:disk-full+store-down, or a part of a name',
+      }),
       coverage: option(file, { help: 'write a coverage report in Markdown to this file' }),
       json,
     },

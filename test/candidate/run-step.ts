@@ -90,13 +90,14 @@ function environmentFor({ seeds }: Attempt): NodeJS.ProcessEnv {
   };
 }
 
-function judge(step: Step, code: number | null, output: string): Verdict {
+export function judge(step: Step, code: number | null, output: string): Verdict {
   const summary = output.split('\n').findLast((line) => step.summary.test(line));
   const failed = (reason: string): Verdict => ({
     outcome: 'failed',
     details: summary === undefined ? reason : `${summary} (${reason})`,
   });
-  if (code !== 0) return failed(code === null ? 'killed' : `exit code ${code}`);
+  const isTolerated = code === 1 && summary !== undefined && step.tolerates?.(summary);
+  if (code !== 0 && !isTolerated) return failed(code === null ? 'killed' : `exit code ${code}`);
   if (summary === undefined) return failed('it printed no summary');
   const counts = countsLine.exec(summary);
   if (counts !== null && (counts[1] === '0' || counts[2] !== '0' || counts[3] !== '0')) {

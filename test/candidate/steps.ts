@@ -6,6 +6,8 @@ export interface Step {
   readonly script: string;
   /** The output must have such a line. The report quotes the last one. */
   readonly summary: RegExp;
+  /** Tells whether the step passes with this summary, although it exited with code 1. */
+  readonly tolerates?: (summary: string) => boolean;
   /** The script gets `SEED_COUNT` unused seeds, starting at `FIRST_SEED`. */
   readonly seeds?: number;
   /** It runs only when it is named, and a candidate passes without it. */
@@ -17,12 +19,22 @@ export const countsLine = /^(\d+) passed, (\d+) failed, (\d+) skipped$/;
 
 const withTools = 'PATH=$(.ci/install-go); PATH=$(.ci/install-tools)';
 
-function simulation(name: string, seeds: number, flags = ''): Step {
+const verdictsLine = /^(\d+) (?:seed|pair)s?: \d+ passed, (\d+) unsafe, (\d+) not recovered\.$/;
+const maxNotRecoveredPercent = 2;
+
+function isSafeAndMostlyRecovered(summary: string): boolean {
+  const [, total, unsafe, notRecovered] = verdictsLine.exec(summary) ?? [];
+  return unsafe === '0' && 100 * Number(notRecovered) <= maxNotRecoveredPercent * Number(total);
+}
+
+const newSeeds = '--shrink --from "$FIRST_SEED" --seeds "$SEED_COUNT"';
+
+function simulation(name: string, flags: string): Step {
   // The simulation is fastest on the newest Node.js.
   const script = `node=$(.ci/install-node 26)/node
     npm run --silent build
-    "$node" dist/src/cli/main.js simulate ${flags} --from "$FIRST_SEED" --seeds "$SEED_COUNT"`;
-  return { name, script, seeds, summary: /^\d+ failed(: [\d, ]+)?\.$/ };
+    "$node" dist/src/cli/main.js simulate ${flags}`;
+  return { name, script, summary: verdictsLine, tolerates: isSafeAndMostlyRecovered };
 }
 
 function matrix(name: string, args: string): Step {
@@ -56,8 +68,9 @@ export const steps: readonly Step[] = [
     script: `${withTools}; npm run --silent build; npm run --silent test:guards`,
     summary: countsLine,
   },
-  simulation('seeds', 300),
-  simulation('backup-seeds', 100, '--backup'),
+  { ...simulation('seeds', newSeeds), seeds: 300 },
+  { ...simulation('backup-seeds', `--backup ${newSeeds}`), seeds: 100 },
+  simulation('pairs', '--pairs all'),
   {
     name: 'fuzz',
     script: 'npm run --silent fuzz -- --minutes 10 --seed "$FIRST_SEED"',

@@ -87,6 +87,7 @@ const scenarioSchema: z.ZodType<Scenario, unknown> = z.object({
   faults: faultsSchema,
   second: secondSchema.exactOptional(),
   group: groupSchema.exactOptional(),
+  isShort: z.literal(true).exactOptional(),
 });
 
 /** What once failed: the whole scenario, since a seed means another one when the draw changes. */

@@ -11,15 +11,21 @@ const plainLineMs = 10_000;
 export class SeedProgress {
   readonly #terminal: Output;
   readonly #total: number;
+  readonly #unit: string;
   readonly #clock: Pick<Timers, 'nowMs'>;
   readonly #startedAtMs: number;
   #shownAtMs: number;
   #done = 0;
   #failed = 0;
 
-  constructor(total: number, terminal: Output, clock: Pick<Timers, 'nowMs'> = systemClock) {
+  constructor(
+    { total, unit }: { readonly total: number; readonly unit: string },
+    terminal: Output,
+    clock: Pick<Timers, 'nowMs'> = systemClock,
+  ) {
     this.#terminal = terminal;
     this.#total = total;
+    this.#unit = unit;
     this.#clock = clock;
     this.#startedAtMs = clock.nowMs();
     this.#shownAtMs = this.#startedAtMs;
@@ -49,7 +55,7 @@ export class SeedProgress {
 
   #line(nowMs: number): string {
     const leftMs = ((nowMs - this.#startedAtMs) / this.#done) * (this.#total - this.#done);
-    const counts = `${this.#done} of ${this.#total} seeds, ${this.#failed} failed`;
+    const counts = `${this.#done} of ${this.#total} ${this.#unit}s, ${this.#failed} failed`;
     return `${counts}, about ${formatAge(leftMs)} left`;
   }
 }

@@ -1,138 +1,165 @@
 import { access, constants, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
-import { type AnyScenario, drawAny, runAny } from '../../tools/simulation/any-scenario.ts';
+import { drawAny, type Run, runAny } from '../../tools/simulation/any-scenario.ts';
 import { runCampaign } from '../../tools/simulation/campaign.ts';
-import { Coverage, type CoverageData } from '../../tools/simulation/coverage.ts';
-import { type CampaignTotals, renderCoveragePage } from '../../tools/simulation/coverage-page.ts';
-import { failureLines, remedyLines, scenarioLines } from '../../tools/simulation/report-failure.ts';
-import type { Outcome, ScenarioResult } from '../../tools/simulation/run-scenario.ts';
+import { renderCoveragePage } from '../../tools/simulation/coverage-page.ts';
+import type { Job, JobResult } from '../../tools/simulation/job.ts';
+import { pairsNamed } from '../../tools/simulation/pairs/pairs.ts';
+import { runPair } from '../../tools/simulation/pairs/run-pair.ts';
+import {
+  failureLines,
+  remedyLines,
+  scenarioLines,
+  shrunkLines,
+  titleOf,
+} from '../../tools/simulation/report-failure.ts';
+import type { ScenarioResult } from '../../tools/simulation/run-scenario.ts';
 import { shrink } from '../../tools/simulation/shrink.ts';
 import type { Invocation } from '../command.ts';
 import { countOf } from '../output/amounts.ts';
 import { clearLine } from '../output/byte-progress.ts';
-import { table } from '../output/table.ts';
-import type { Terminal } from '../output/terminal.ts';
 import { commandFlag, isOn, refuseBadFlags, usageError } from '../own-flags.ts';
 import { untilStopped } from '../session.ts';
+import { CampaignSummary, outcomeTexts, withoutSamples } from './campaign-summary.ts';
 import { SeedProgress } from './seed-progress.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
   const seed = commandFlag('seed', invocation) as number | undefined;
+  const selection = commandFlag('pairs', invocation) as string | undefined;
+  if (selection !== undefined) return runPairs(selection, seed ?? 1, invocation);
+  const isBackup = isOn('backup', invocation);
   if (seed !== undefined) {
     warnIfGiven(['seeds', 'from', 'coverage'], 'with --seed', invocation);
-    return runOne(seed, invocation);
+    const scenario = drawAny(seed, { isBackup });
+    printFaults(`seed ${seed}`, scenario, invocation);
+    return reportOne({ scenario, result: await runAny(scenario) }, invocation);
   }
-  warnIfGiven(['shrink'], 'without --seed', invocation);
-  return untilStopped(invocation.command, (signal) => runMany(invocation, signal));
+  const length = commandFlag('seeds', invocation) as number;
+  const from = commandFlag('from', invocation) as number;
+  const shrinks = isOn('shrink', invocation);
+  const jobs = Array.from({ length }, (_, at) => ({ seed: from + at, isBackup, shrinks }));
+  return runMany({ jobs, unit: 'seed', flags: isBackup ? '--backup ' : '' }, invocation);
 }
 
-/** Earlier releases accepted these combinations, so they are not refused. */
-function warnIfGiven(names: readonly string[], when: string, { flags, terminal }: Invocation) {
-  for (const name of names) {
-    if (!flags.given.some(({ option }) => option === name)) continue;
-    terminal.err(`Warning: --${name} has no effect ${when}.\n`);
+async function runPairs(selection: string, seed: number, invocation: Invocation): Promise<number> {
+  warnIfGiven(['backup'], 'with --pairs', invocation);
+  const pairs = pairsNamed(selection);
+  const [first, second] = pairs;
+  if (first === undefined) {
+    const advice = 'Pass all, a name such as three:disk-full+store-down, or a part of a name.';
+    throw usageError(`--pairs "${selection}" matches no pair. ${advice}`, invocation);
+  }
+  if (second === undefined) {
+    warnIfGiven(['seeds', 'from', 'coverage'], 'with a single pair', invocation);
+    const finished = await runPair(first, seed);
+    printFaults(first.name, finished.scenario, invocation);
+    return reportOne(finished, invocation);
+  }
+  const from = commandFlag('from', invocation) as number;
+  if (from < 1 || from > pairs.length) {
+    throw usageError(`--from must be from 1 to ${pairs.length} for these pairs.`, invocation);
+  }
+  const count = isGiven('seeds', invocation)
+    ? (commandFlag('seeds', invocation) as number)
+    : pairs.length;
+  const jobs = pairs
+    .slice(from - 1, from - 1 + count)
+    .map(({ name }) => ({ pair: name, seed, shrinks: true }));
+  return runMany({ jobs, unit: 'pair', flags: `--pairs ${selection} --seed ${seed} ` }, invocation);
+}
+
+function isGiven(name: string, { flags }: Invocation): boolean {
+  return flags.given.some(({ option }) => option === name);
+}
+
+/** Earlier releases accepted such combinations, so they are not refused. */
+function warnIfGiven(names: readonly string[], when: string, invocation: Invocation) {
+  for (const name of names.filter((one) => isGiven(one, invocation))) {
+    invocation.terminal.err(`Warning: --${name} has no effect ${when}.\n`);
   }
 }
 
-async function runOne(seed: number, invocation: Invocation): Promise<number> {
+function printFaults(name: string, scenario: Run['scenario'], invocation: Invocation): void {
+  if (isOn('json', invocation)) return;
+  const heading = `Faults of ${name} (start, length, kind, strength, machines drawn):`;
+  invocation.terminal.out([heading, ...scenarioLines(scenario), ''].join('\n'));
+}
+
+async function reportOne({ scenario, result }: Run, invocation: Invocation): Promise<number> {
   const { terminal } = invocation;
-  const scenario = drawAny(seed, { isBackup: isOn('backup', invocation) });
   const isJson = isOn('json', invocation);
-  const heading = `Faults of seed ${seed} (start, length, kind, strength, machines drawn):`;
-  if (!isJson) terminal.out([heading, ...scenarioLines(scenario), ''].join('\n'));
-  const result = await runAny(scenario);
+  const hasPassed = result.verdict === 'passed';
   if (isJson) {
     const plain = { ...result, coverage: withoutSamples(result.coverage) };
     terminal.out(`${JSON.stringify(plain, null, 2)}\n`);
-  } else {
-    terminal.out(
-      `${(hasFailed(result) ? failureLines(result) : [...remedyLines(result), passedMessage(result)]).join('\n')}\n`,
-    );
-  }
-  if (!hasFailed(result)) return 0;
-  if (!isOn('shrink', invocation)) return 1;
-  const report = await shrinkReport(scenario, result, terminal);
-  if (isJson) terminal.err(report);
-  else terminal.out(report);
-  return 1;
-}
-
-/** Omits the statechart samples, which are large and only needed for the coverage page. */
-function withoutSamples({ samples: _, ...counts }: CoverageData): Omit<CoverageData, 'samples'> {
-  return counts;
-}
-
-const outcomeTexts: Readonly<Record<Outcome, string>> = {
-  healed: 'healthy without an operator',
-  repaired: 'healthy after a remedy',
-  'nothing-left': 'healthy after a remedy, with nothing left to restore',
-  unhealthy: 'not healthy',
-};
-
-function passedMessage({
-  seed,
-  size,
-  traceHash,
-  steps,
-  acknowledged,
-  outcome,
-}: ScenarioResult): string {
-  const end = outcomeTexts[outcome];
-  return (
-    `Seed ${seed} passed: ${countOf(size, 'node')}, ${steps} steps, ${acknowledged} writes acknowledged; ` +
-    `${end} (trace ${traceHash}).`
-  );
-}
-
-async function shrinkReport(
-  drawn: AnyScenario,
-  failed: ScenarioResult,
-  terminal: Terminal,
-): Promise<string> {
-  const { scenario, result, runs } = await shrink(drawn, failed, {
+  } else terminal.out(`${(hasPassed ? passedLines(result) : failureLines(result)).join('\n')}\n`);
+  if (hasPassed) return 0;
+  if (!result.pair && !isOn('shrink', invocation)) return 1;
+  const shrunk = await shrink(scenario, result, {
     onRun: (left) => {
       if (terminal.errIsTerminal) terminal.err(`\r${left} faults left `, 'styled');
     },
   });
   if (terminal.errIsTerminal) terminal.err(clearLine, 'styled');
-  const lines = [
-    `Reduced to ${scenario.faults.length} faults that violate the same rule, in ${runs} runs:`,
-    ...scenarioLines(scenario),
-    ...failureLines(result).slice(1, -1),
-    `Entry for test/simulation/${failed.isBackup ? 'backup-only.test.ts' : 'corpus.json'}:`,
-    JSON.stringify(failed.isBackup ? scenario : { sentence: 'Say what went wrong.', scenario }),
-  ];
-  return `${lines.join('\n')}\n`;
+  const report = `${shrunkLines(shrunk).join('\n')}\n`;
+  if (isJson) terminal.err(report);
+  else terminal.out(report);
+  return 1;
 }
 
-async function runMany(invocation: Invocation, signal: AbortSignal): Promise<number> {
+function passedLines(result: ScenarioResult): readonly string[] {
+  const { size, traceHash, steps, acknowledged, outcome, knownRisks, pair } = result;
+  const counts = `${countOf(size, 'node')}, ${steps} steps, ${acknowledged} writes acknowledged`;
+  return [
+    ...remedyLines(result),
+    ...knownRisks.map((risk) => `Known risk: ${risk}`),
+    ...(pair?.missed ?? []).map((kind) => `The fault ${kind} had no effect.`),
+    `${titleOf(result)} passed: ${counts}; ${outcomeTexts[outcome]} (trace ${traceHash}).`,
+  ];
+}
+
+interface Campaign {
+  readonly jobs: readonly Job[];
+  readonly unit: 'seed' | 'pair';
+  /** The flags that select these jobs, except for their range. */
+  readonly flags: string;
+}
+
+function runMany(campaign: Campaign, invocation: Invocation): Promise<number> {
+  return untilStopped(invocation.command, (signal) => runJobs(campaign, invocation, signal));
+}
+
+async function runJobs(
+  { jobs, unit, flags }: Campaign,
+  invocation: Invocation,
+  signal: AbortSignal,
+): Promise<number> {
   const { terminal } = invocation;
-  const count = commandFlag('seeds', invocation) as number;
+  const count = jobs.length;
   const from = commandFlag('from', invocation) as number;
   const coverageFile = commandFlag('coverage', invocation) as string | undefined;
   if (coverageFile !== undefined) await refuseUnwritable(coverageFile, invocation);
-  const seeds = Array.from({ length: count }, (_, index) => from + index);
-  const summary = new CampaignSummary();
-  const progress = new SeedProgress(seeds.length, terminal);
+  const summary = new CampaignSummary(unit);
+  const progress = new SeedProgress({ total: count, unit }, terminal);
   const startedMs = performance.now();
-  const isBackup = isOn('backup', invocation);
-  const onResult = (result: ScenarioResult) => {
+  const onResult = ({ result, shrunk }: JobResult) => {
     summary.add(result);
-    progress.add(hasFailed(result) ? failureLines(result) : null);
+    if (result.verdict === 'passed') progress.add(null);
+    else progress.add([...failureLines(result), ...(shrunk ? shrunkLines(shrunk) : [])]);
   };
-  await runCampaign({ seeds, isBackup, onResult, signal }).finally(() => progress.clear());
+  await runCampaign({ jobs, onResult, signal }).finally(() => progress.clear());
   if (isOn('json', invocation)) terminal.out(`${JSON.stringify(summary.json(), null, 2)}\n`);
   else terminal.out(summary.text(performance.now() - startedMs));
   const figures = summary.figures();
   const done = figures.seeds;
   if (coverageFile !== undefined) {
-    const command = `npm run simulate -- ${isBackup ? '--backup ' : ''}--seeds ${done} --from ${from} --coverage ${coverageFile}`;
+    const command = `npm run simulate -- ${flags}--seeds ${done} --from ${from} --coverage ${coverageFile}`;
     await writeFile(coverageFile, renderCoveragePage(figures, command));
   }
-  if (done === count) return summary.failed.length > 0 ? 1 : 0;
-  throw new E2dError(`The simulation was interrupted after ${done} of ${count} seeds.`, {
+  if (done === count) return summary.failed > 0 ? 1 : 0;
+  throw new E2dError(`The simulation was interrupted after ${done} of ${count} ${unit}s.`, {
     code: 'E2D_INTERRUPTED',
     remedy: `To run the rest, pass --from ${from + done} --seeds ${count - done}.`,
   });
@@ -142,89 +169,4 @@ async function refuseUnwritable(file: string, invocation: Invocation): Promise<v
   await access(dirname(file), constants.W_OK).catch((error: unknown) => {
     throw usageError(`--coverage cannot be written: ${textOf(error)}.`, invocation);
   });
-}
-
-function hasFailed({ violations }: ScenarioResult): boolean {
-  return violations.length > 0;
-}
-
-/** Accumulates the results of a campaign. */
-class CampaignSummary {
-  readonly failed: ScenarioResult[] = [];
-  readonly #results: Pick<
-    ScenarioResult,
-    'seed' | 'size' | 'traceHash' | 'isWell' | 'outcome' | 'second' | 'violations'
-  >[] = [];
-  readonly #coverage = new Coverage();
-  readonly #faults = new Map<string, number>();
-  #virtualMs = 0;
-  readonly #outcomes: Record<Outcome, number> = {
-    healed: 0,
-    repaired: 0,
-    'nothing-left': 0,
-    unhealthy: 0,
-  };
-
-  add(result: ScenarioResult): void {
-    const { seed, size, traceHash, isWell, outcome, second, violations } = result;
-    this.#results.push({
-      seed,
-      size,
-      traceHash,
-      isWell,
-      outcome,
-      ...(second && { second }),
-      violations,
-    });
-    this.#coverage.add(result.coverage);
-    this.#virtualMs += result.virtualMs;
-    this.#outcomes[outcome] += 1;
-    for (const [kind, times = 0] of Object.entries(result.faults)) {
-      this.#faults.set(kind, (this.#faults.get(kind) ?? 0) + times);
-    }
-    if (hasFailed(result)) this.failed.push(result);
-  }
-
-  figures(): CampaignTotals {
-    return {
-      seeds: this.#results.length,
-      virtualMs: this.#virtualMs,
-      faults: Object.fromEntries(this.#faults),
-      coverage: this.#coverage.data(),
-    };
-  }
-
-  json() {
-    const seeds = this.#results.toSorted((a, b) => a.seed - b.seed);
-    const { coverage, ...figures } = this.figures();
-    return {
-      ...figures,
-      failed: this.failed.length,
-      outcomes: this.#outcomes,
-      coverage: withoutSamples(coverage),
-      results: seeds,
-    };
-  }
-
-  text(tookMs: number): string {
-    const hours = (this.#virtualMs / 3_600_000).toFixed(1);
-    const faults = [...this.#faults].sort(([a], [b]) => a.localeCompare(b));
-    return [
-      `${this.#results.length} seeds, ${hours} virtual hours in ${(tookMs / 1_000).toFixed(1)} s (${Math.round(this.#virtualMs / tookMs)} times real time).`,
-      ...table(
-        ['OUTCOME', 'SEEDS'],
-        (Object.keys(outcomeTexts) as Outcome[]).map((outcome) => [
-          outcomeTexts[outcome],
-          String(this.#outcomes[outcome]),
-        ]),
-      ),
-      `${this.failed.length} failed${this.failed.length === 0 ? '' : `: ${this.failed.map(({ seed }) => seed).join(', ')}`}.`,
-      '',
-      ...table(
-        ['FAULT', 'INJECTED'],
-        faults.map(([kind, times]) => [kind, String(times)]),
-      ),
-      '',
-    ].join('\n');
-  }
 }

@@ -6,6 +6,11 @@ import { runScenario, type ScenarioResult } from './run-scenario.ts';
 /** A scenario of managed nodes, or one of `e2d backup`. */
 export type AnyScenario = Scenario | BackupScenario;
 
+export interface Run {
+  readonly scenario: AnyScenario;
+  readonly result: ScenarioResult;
+}
+
 export function drawAny(seed: number, { isBackup }: { readonly isBackup: boolean }): AnyScenario {
   return isBackup ? drawBackupScenario(seed) : drawScenario(seed);
 }

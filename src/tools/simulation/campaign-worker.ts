@@ -1,9 +1,9 @@
-import { parentPort, workerData } from 'node:worker_threads';
-import { drawAny, runAny } from './any-scenario.ts';
+import { parentPort } from 'node:worker_threads';
+import { type Job, runJob } from './job.ts';
 
 // Faults cause many errors, and a campaign prints no stack. `--seed` shows that of a crash.
 Error.stackTraceLimit = 0;
 
-parentPort?.on('message', async (seed: number) => {
-  parentPort?.postMessage(await runAny(drawAny(seed, { isBackup: workerData === true })));
+parentPort?.on('message', async (job: Job) => {
+  parentPort?.postMessage(await runJob(job));
 });

@@ -1,26 +1,21 @@
 import { availableParallelism } from 'node:os';
 import { extname } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import type { ScenarioResult } from './run-scenario.ts';
+import type { Job, JobResult } from './job.ts';
 
 export interface CampaignOptions {
-  readonly seeds: readonly number[];
-  /** True to simulate `e2d backup` instead of managed nodes. */
-  readonly isBackup?: boolean;
-  /** The number of seeds to run in parallel. Default: the number of cores. */
-  readonly workers?: number;
-  readonly onResult: (result: ScenarioResult) => void;
-  /** Once it aborts, the running seeds finish and no others start. */
+  readonly jobs: readonly Job[];
+  readonly onResult: (result: JobResult) => void;
+  /** Once it aborts, the running jobs finish and no others start. */
   readonly signal?: AbortSignal;
 }
 
-/** Runs seeds in worker threads. Results arrive in any order. Rejects if a worker fails. */
-export async function runCampaign(options: CampaignOptions) {
-  const { seeds, isBackup = false, workers, onResult, signal } = options;
-  const remainingSeeds = [...seeds];
-  const count = Math.min(workers ?? availableParallelism(), seeds.length);
-  const next = () => (signal?.aborted ? undefined : remainingSeeds.shift());
-  const startWorker = () => runWorker({ next, isBackup, onResult });
+/** Runs jobs in worker threads. Results arrive in any order. Rejects if a worker fails. */
+export async function runCampaign({ jobs, onResult, signal }: CampaignOptions) {
+  const remaining = [...jobs];
+  const count = Math.min(availableParallelism(), jobs.length);
+  const next = () => (signal?.aborted ? undefined : remaining.shift());
+  const startWorker = () => runWorker({ next, onResult });
   await Promise.all(Array.from({ length: count }, startWorker));
 }
 
@@ -28,34 +23,33 @@ export async function runCampaign(options: CampaignOptions) {
 const resourceLimits = { maxYoungGenerationSizeMb: 192 };
 
 interface WorkerOptions {
-  readonly isBackup: boolean;
-  readonly next: () => number | undefined;
-  readonly onResult: (result: ScenarioResult) => void;
+  readonly next: () => Job | undefined;
+  readonly onResult: (result: JobResult) => void;
 }
 
-function runWorker({ next, isBackup, onResult }: WorkerOptions): Promise<void> {
+function runWorker({ next, onResult }: WorkerOptions): Promise<void> {
   // The worker has the same extension as this file, both in the source and in the bundle.
   const extension = extname(import.meta.url);
   const worker = new Worker(new URL(`./campaign-worker${extension}`, import.meta.url), {
     resourceLimits,
-    workerData: isBackup,
   });
   return new Promise<void>((resolve, reject) => {
-    let seed: number | undefined;
-    const sendNextSeed = () => {
-      seed = next();
-      if (seed === undefined) resolve();
-      else worker.postMessage(seed);
+    let job: Job | undefined;
+    const sendNextJob = () => {
+      job = next();
+      if (job === undefined) resolve();
+      else worker.postMessage(job);
     };
-    worker.on('message', (result: ScenarioResult) => {
+    worker.on('message', (result: JobResult) => {
       onResult(result);
-      sendNextSeed();
+      sendNextJob();
     });
     worker.on('error', (cause: Error) => {
       const reason = cause.cause instanceof Error ? ` ${cause.cause.message}` : '';
-      reject(new Error(`Seed ${seed} crashed: ${cause.message}${reason}`, { cause }));
+      const name = job && 'pair' in job ? `Pair ${job.pair}` : `Seed ${job?.seed}`;
+      reject(new Error(`${name} crashed: ${cause.message}${reason}`, { cause }));
     });
     worker.on('exit', () => resolve());
-    sendNextSeed();
+    sendNextJob();
   }).finally(() => worker.terminate());
 }

@@ -20,6 +20,8 @@ export interface Scenario {
   readonly second?: SecondDeployment;
   /** The Auto Scaling group that the machines belong to. Absent for most seeds. */
   readonly group?: GroupPlan;
+  /** The run ends as soon as its outcome is settled. */
+  readonly isShort?: true;
 }
 
 /** The length of a run, including the time after all faults are healed. */

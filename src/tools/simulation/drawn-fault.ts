@@ -10,3 +10,8 @@ export interface DrawnFault {
   /** A number in [0, 1). Each kind of fault interprets it, as a rate, a count or a speed. */
   readonly strength: number;
 }
+
+/** Returns the time at which the last fault ends. */
+export function endOfFaults(faults: readonly DrawnFault[]): number {
+  return Math.max(0, ...faults.map(({ atMs, forMs }) => atMs + forMs));
+}

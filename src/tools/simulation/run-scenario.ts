@@ -28,6 +28,7 @@ import { FaultSchedule } from './fault-schedule.ts';
 import { isOneHealthyCluster, type Repair, repair } from './repair.ts';
 import { runSecondDeployment } from './second-deployment/run.ts';
 import type { SecondOutcome } from './second-deployment/stage.ts';
+import { runUntilSettled } from './settle.ts';
 import { Trace } from './trace.ts';
 import { type Judgement, judge } from './verdict.ts';
 import { type ClusterSettings, World } from './world.ts';
@@ -46,6 +47,8 @@ export interface ScenarioResult extends Judgement {
   readonly seed: number;
   /** Set if the seed is one of `e2d simulate --backup`. */
   readonly isBackup?: true;
+  /** Set for a pair of faults. `missed` has the kinds of fault that had no effect. */
+  readonly pair?: { readonly name: string; readonly missed: readonly string[] };
   readonly size: number;
   /** A hash of everything that happened. The same seed gives the same hash on every machine. */
   readonly traceHash: string;
@@ -70,7 +73,10 @@ export interface ScenarioResult extends Judgement {
 }
 
 /** Runs a scenario and checks the result. */
-export async function runScenario(scenario: Scenario): Promise<ScenarioResult> {
+export async function runScenario(
+  scenario: Scenario,
+  { observer }: { readonly observer?: Checker } = {},
+): Promise<ScenarioResult> {
   const { seed, faults } = scenario;
   const hasImages = faults.some(({ kind }) => kind === 'image-replaced');
   const draft = hasImages ? followingImages(scenario.draft) : scenario.draft;
@@ -85,7 +91,8 @@ export async function runScenario(scenario: Scenario): Promise<ScenarioResult> {
   const world: World = new World(seed, draft, [trace, checkers]);
   world.hasCertificates = faults.some(({ kind }) => kind === 'authority-change');
   const schedule = new FaultSchedule(world, trace, () => checkers.check(world));
-  schedule.add(faults);
+  const faultsEndMs = schedule.add(faults);
+  if (observer) checkers.add(observer);
   const client = new Client(world, world.random.fork());
   for (const machine of world.machines) {
     world.time.setTimeout(() => machine.startE2d(), world.random.integer(0, 2_000));
@@ -98,7 +105,8 @@ export async function runScenario(scenario: Scenario): Promise<ScenarioResult> {
     if (checkers.violations.length > 0) trace.endTail();
   };
   checkers.keepChecking(world, endTailAtViolation);
-  await liveness.runToEnd(world, durationMs);
+  const isSettled = scenario.isShort && (await runUntilSettled(world, faultsEndMs));
+  if (!isSettled) await liveness.runToEnd(world, durationMs);
   await scaler?.runToEnd();
   hooks?.finish();
   for (const checker of [...safety, ...rollouts, liveness]) checker.finish?.(world);

@@ -10,20 +10,21 @@ export interface ShrinkResult<Scenario> {
 
 interface ShrinkOptions<Scenario> {
   /** Called before each run with its number of faults. */
-  readonly onRun: (faultsLeft: number) => void;
+  readonly onRun?: (faultsLeft: number) => void;
   readonly run?: (scenario: Scenario) => Promise<ScenarioResult>;
 }
 
 /**
- * Removes faults while the same rule is still violated. It tries halves of the list first, then
- * smaller parts down to single faults, until no fault can be removed.
+ * Removes faults while the same rule is violated, preferably of safety. It tries halves of the list
+ * first, then smaller parts down to single faults, until no fault can be removed.
  */
 export async function shrink<Scenario extends AnyScenario>(
   scenario: Scenario,
   failed: ScenarioResult,
-  { onRun, run = runAny }: ShrinkOptions<Scenario>,
+  { onRun, run = runAny }: ShrinkOptions<Scenario> = {},
 ): Promise<ShrinkResult<Scenario>> {
-  const rule = failed.violations[0]?.rule;
+  const { violations } = failed;
+  const rule = (violations.find(({ kind }) => kind === 'safety') ?? violations[0])?.rule;
   let best = scenario;
   let result = failed;
   let runs = 0;
@@ -33,7 +34,7 @@ export async function shrink<Scenario extends AnyScenario>(
     for (let from = 0; from < best.faults.length; ) {
       const faults = best.faults.filter((_, index) => index < from || index >= from + size);
       runs += 1;
-      onRun(faults.length);
+      onRun?.(faults.length);
       const attempt = await run({ ...best, faults });
       if (attempt.violations.some((violation) => violation.rule === rule)) {
         best = { ...best, faults };

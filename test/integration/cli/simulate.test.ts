@@ -34,10 +34,12 @@ test('--seed runs its seed, and warns about the flags for many seeds', async () 
   expect(stderr).toContain('Warning: --coverage has no effect with --seed.\n');
 });
 
-test('--shrink without --seed gets a warning', async () => {
-  // The unwritable file ends the command before its first seed.
-  const args = [program, 'simulate', '--shrink', '--coverage', '/nonexistent/coverage.md'];
-  await expect(run(process.execPath, args)).rejects.toMatchObject({
-    stderr: expect.stringContaining('Warning: --shrink has no effect without --seed.\n'),
+test('--pairs runs a range of the matching pairs, and refuses an unknown name', async () => {
+  const simulate = (...flags: string[]) => run(process.execPath, [program, 'simulate', ...flags]);
+  const { stdout } = await simulate('--pairs', 'backup:save', '--seeds', '1', '--json');
+  expect(JSON.parse(stdout)).toMatchObject({
+    verdicts: { passed: 1 },
+    results: [{ pair: { name: expect.stringMatching(/^backup:.*save/), missed: [] } }],
   });
+  await expect(simulate('--pairs', 'two')).rejects.toMatchObject({ code: 2, stdout: '' });
 });

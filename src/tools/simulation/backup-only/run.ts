@@ -1,6 +1,7 @@
 import type { Violation } from '../checkers/checker.ts';
 import { ReplayChecker } from '../checkers/replay.ts';
 import { Coverage } from '../coverage.ts';
+import { endOfFaults } from '../drawn-fault.ts';
 import type { ScenarioResult } from '../run-scenario.ts';
 import { judge } from '../verdict.ts';
 import type { BackupChecker, Report } from './checkers/backup-checker.ts';
@@ -25,7 +26,7 @@ const checkEveryMs = 10_000;
 
 /** Runs a scenario of `e2d backup`, and checks the result. It stops soon after a violation. */
 export async function runBackupScenario(scenario: BackupScenario): Promise<BackupResult> {
-  const { seed, backup, faults } = scenario;
+  const { seed, backup, faults, isShort } = scenario;
   const world = new BackupWorld(seed, backup);
   const { time, trace } = world;
   const violations: Violation[] = [];
@@ -44,9 +45,21 @@ export async function runBackupScenario(scenario: BackupScenario): Promise<Backu
     for (const checker of checkers) checker.onStoreChange?.(change, writer);
   };
   const injected = scheduleFaults(world, faults);
+  const faultsEndMs = endOfFaults(faults);
+  if (isShort) world.original.lastWriteMs = faultsEndMs + checkEveryMs;
   while (time.nowMs() < endMs && violations.length === 0) {
-    await time.runUntil(time.nowMs() + checkEveryMs);
+    const nextMs = time.nowMs() + checkEveryMs;
+    if (isShort && time.nowMs() < faultsEndMs && faultsEndMs <= nextMs) {
+      // This is what an operator would restore from, before e2d has repaired anything.
+      await time.runUntil(faultsEndMs);
+      await points.checkSample();
+    }
+    await time.runUntil(nextMs);
     for (const checker of checkers) await checker.check?.();
+    if (isShort && (await isSettled(world))) {
+      await points.checkSample();
+      break;
+    }
   }
   if (violations.length === 0) for (const checker of checkers) await checker.finish?.();
   const coverage = new Coverage();
@@ -72,6 +85,14 @@ export async function runBackupScenario(scenario: BackupScenario): Promise<Backu
     lineages: world.lineages.size,
     restoredPoints: points.restoredCount,
   };
+}
+
+/** Tells whether the client has stopped writing, and the backup has caught up. */
+async function isSettled(world: BackupWorld): Promise<boolean> {
+  if (world.time.nowMs() <= world.original.lastWriteMs) return false;
+  const problems: string[] = [];
+  await new CatchUpChecker(world, (rule) => void problems.push(rule)).finish();
+  return problems.length === 0;
 }
 
 /** Returns the number of injected faults of each kind, which grows during the run. */

@@ -12,6 +12,8 @@ export interface BackupScenario {
   readonly seed: number;
   readonly backup: BackupSettings;
   readonly faults: readonly BackupFault[];
+  /** The run ends as soon as its outcome is settled. */
+  readonly isShort?: true;
 }
 
 const weightedKinds = (Object.keys(backupFaults) as BackupFaultKind[]).flatMap((kind) =>

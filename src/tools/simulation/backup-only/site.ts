@@ -26,6 +26,8 @@ export class Site {
   readonly links: Links;
   cluster: Cluster;
   acknowledged = 0;
+  /** Its client stops writing at this time. */
+  lastWriteMs = lastWriteMs;
   readonly #world: EtcdWorld;
   readonly #random: SeededRandom;
   readonly #workload: Workload;
@@ -72,7 +74,7 @@ export class Site {
     const { clock } = this.#world;
     const isIdle = this.#random.chance(0.02);
     const writeNow = () => {
-      if (clock.nowMs() > lastWriteMs) return;
+      if (clock.nowMs() > this.lastWriteMs) return;
       this.#keepWriting(everyMs);
       void this.#write();
     };

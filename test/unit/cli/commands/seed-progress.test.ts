@@ -8,7 +8,11 @@ function printed(errIsTerminal, failures) {
     text += more;
   };
   const clock = { nowMs: () => nowMs };
-  const progress = new SeedProgress(failures.length, { err, errIsTerminal }, clock);
+  const progress = new SeedProgress(
+    { total: failures.length, unit: 'seed' },
+    { err, errIsTerminal },
+    clock,
+  );
   return failures.map((failure) => {
     [nowMs, text] = [nowMs + 4_000, ''];
     progress.add(failure);

@@ -70,6 +70,12 @@ describe('shrinking', () => {
     expect(left).toEqual([0, 1, 2, 3]);
   });
 
+  test('does not trade a safety violation for a failure to recover', async () => {
+    const failed = scriptedResult({ violations: [violation('S28'), violation('S1')] });
+    const run = async () => scriptedResult({ violations: [violation('S28')] });
+    expect((await shrink(scenarioOf(2), failed, { run })).scenario.faults).toHaveLength(2);
+  });
+
   test('reports the number of faults before each run', async () => {
     const { progress, runs } = await shrinkWhile(4, () => false);
     expect(progress).toHaveLength(runs);

@@ -31,8 +31,12 @@ export class ExactPointsChecker implements BackupChecker {
   }
 
   async check(): Promise<void> {
-    const { time, store } = this.#world;
-    if (time.nowMs() % checkEveryMs !== 0 || store.entries.length === 0) return;
+    if (this.#world.time.nowMs() % checkEveryMs === 0) await this.checkSample();
+  }
+
+  async checkSample(): Promise<void> {
+    const { store } = this.#world;
+    if (store.entries.length === 0) return;
     const backup = await openBackup(this.#world);
     const stored = store.entries.filter(isE2dEntry).map(({ record }) => record);
     await this.#checkPoint({ kind: 'latest' }, null, backup);
