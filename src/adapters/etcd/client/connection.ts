@@ -70,10 +70,15 @@ const defaultTimeoutMs = 2_000;
 /** A login waits for a bcrypt hash and a raft entry. */
 const loginTimeoutMs = 10_000;
 
-interface SendOptions extends CallOptions {
+/** One try of a call. */
+export interface Attempt extends CallOptions {
+  readonly timeoutMs: number;
   readonly requiresLeader: boolean;
   readonly token: string | null;
 }
+
+/** Sends one try of a call. Rejects with an `EtcdError`. */
+type Transport<T> = (attempt: Attempt) => Promise<T>;
 
 /** Returns the current certificates, for a new connection. */
 export function currentEndpointTls({ tls }: ConnectionOptions): EndpointTls | undefined {
@@ -155,7 +160,7 @@ export class Connection {
 
   /** Makes a call that a member answers from its own state. */
   local<T>(rpc: Rpc<T>, options: CallOptions = {}): Promise<T> {
-    return this.#checkedCall(rpc, options, false);
+    return this.#checkedCall(this.#overGrpc(rpc), options, false);
   }
 
   /**
@@ -163,7 +168,12 @@ export class Connection {
    * leader.
    */
   quorum<T>(rpc: Rpc<T>, options: CallOptions = {}): Promise<T> {
-    return this.#checkedCall(rpc, options, true);
+    return this.quorumOver(this.#overGrpc(rpc), options);
+  }
+
+  /** Like `quorum`, with the same checks and login, for a call that bypasses the gRPC client. */
+  quorumOver<T>(transport: Transport<T>, options: CallOptions = {}): Promise<T> {
+    return this.#checkedCall(transport, options, true);
   }
 
   /**
@@ -193,9 +203,17 @@ export class Connection {
     this.#client?.close();
   }
 
-  #checkedCall<T>(rpc: Rpc<T>, options: CallOptions, requiresLeader: boolean): Promise<T> {
+  #overGrpc<T>(rpc: Rpc<T>): Transport<T> {
+    return (attempt) => this.#send(rpc, attempt);
+  }
+
+  #checkedCall<T>(
+    transport: Transport<T>,
+    options: CallOptions,
+    requiresLeader: boolean,
+  ): Promise<T> {
     const { clusterId = null, onlyReads } = this.#options;
-    const send = () => this.#call(rpc, options, requiresLeader);
+    const send = () => this.#call(transport, options, requiresLeader);
     const call = () =>
       clusterId === null ? send() : this.#requireCluster(clusterId, options).then(send);
     return onlyReads ? repeatIfBusy(call) : call();
@@ -206,22 +224,27 @@ export class Connection {
     if (isRecent && this.#lastResponder?.clusterId === expected) return;
     // Neither call needs quorum. A learner answers only the second one.
     const response = await this.#call(
-      ({ cluster }, call) => cluster.memberList({}, call),
+      this.#overGrpc(({ cluster }, call) => cluster.memberList({}, call)),
       options,
       false,
     ).catch((error: EtcdError) => {
       if (error.code !== 'learner-refuses' && !isEtcdAuthError(error)) throw error;
-      return this.#call(({ maintenance }, call) => maintenance.status(call), options, false);
+      const status = this.#overGrpc(({ maintenance }, call) => maintenance.status(call));
+      return this.#call(status, options, false);
     });
     const found = responderOf(response)?.clusterId;
     if (found === undefined) throw proxyError(this.#url);
     if (found !== expected) throw wrongClusterError(this.#url, found, expected);
   }
 
-  async #call<T>(rpc: Rpc<T>, options: CallOptions, requiresLeader: boolean): Promise<T> {
+  async #call<T>(
+    transport: Transport<T>,
+    options: CallOptions,
+    requiresLeader: boolean,
+  ): Promise<T> {
     const { signal, timeoutMs = this.#options.timeoutMs ?? defaultTimeoutMs } = options;
     const send = (token: string | null, remainingMs: number) =>
-      this.#send(rpc, { ...options, timeoutMs: remainingMs, requiresLeader, token });
+      transport({ ...options, timeoutMs: remainingMs, requiresLeader, token });
     // A stranger's refusal says nothing about this node's credentials, so it is not reported.
     if (options.isAnonymous) return send(null, timeoutMs);
     try {
@@ -250,8 +273,8 @@ export class Connection {
     return this.#session;
   }
 
-  async #send<T>(rpc: Rpc<T>, options: SendOptions): Promise<T> {
-    const { signal, timeoutMs = defaultTimeoutMs, requiresLeader, token } = options;
+  async #send<T>(rpc: Rpc<T>, options: Attempt): Promise<T> {
+    const { signal, timeoutMs, requiresLeader, token } = options;
     const signals = [this.#closing.signal, ...(signal === undefined ? [] : [signal])];
     const aborted = () => signals.some((abortSignal) => abortSignal.aborted);
     const vendor = await loadEtcd3();

@@ -22,6 +22,7 @@ import { EtcdError, ignoreAuthError } from './etcd-error.ts';
 import { readHashKv } from './hash-kv.ts';
 import { type HttpRoute, httpRouteTo } from './http-route.ts';
 import { keepAlive } from './keep-alive.ts';
+import { LeaseQueries } from './lease-queries.ts';
 import {
   maintenanceCallsOf,
   parseDatabaseSize,
@@ -75,7 +76,7 @@ export function createEtcdEndpoint(
     ...memberCallsOf(connection, url),
     ...health,
     ...keyCallsOf(connection),
-    ...leaseCallsOf(connection),
+    ...leaseCallsOf(connection, new LeaseQueries(target.url, currentTls, closing.signal)),
     ...maintenanceCallsOf(connection),
     ...rolesOf(connection),
     ...httpCallsOf(httpRouteTo(url, initialOptions, memberId)),
@@ -275,12 +276,7 @@ function keyCallsOf(connection: Connection) {
   } satisfies Partial<EtcdEndpoint>;
 }
 
-function leaseCallsOf(connection: Connection) {
-  const readLease = (ID: string, options?: CallOptions) =>
-    connection.quorum(
-      ({ leaseClient }, call) => leaseClient.leaseTimeToLive({ ID }, call),
-      options,
-    );
+function leaseCallsOf(connection: Connection, queries: LeaseQueries) {
   return {
     async grantLease(ttlSeconds, options) {
       const response = await connection.quorum(
@@ -297,13 +293,14 @@ function leaseCallsOf(connection: Connection) {
       if (seconds <= 0) throw new EtcdError('not-found', `Lease ${id} has expired or was revoked.`);
     },
     async timeToLive(id, options) {
-      const { TTL: seconds } = await readLease(id, options);
+      const { TTL: seconds } = await connection.quorum(
+        ({ leaseClient }, call) => leaseClient.leaseTimeToLive({ ID: id }, call),
+        options,
+      );
       return Number(seconds) < 0 ? null : Number(seconds);
     },
-    async grantedTime(id, options) {
-      const { TTL: seconds, grantedTTL } = await readLease(id, options);
-      return Number(seconds) < 0 ? null : Number(grantedTTL);
-    },
+    grantedTime: (id, options) =>
+      connection.quorumOver((attempt) => queries.grantedTime(id, attempt), options),
     async revokeLease(id, options) {
       await connection.quorum(
         ({ leaseClient }, callOptions) => leaseClient.leaseRevoke({ ID: id }, callOptions),

@@ -48,9 +48,11 @@ export function dialHttp2(url: string, tls: EndpointTls | undefined): ClientHttp
   return session;
 }
 
-interface GrpcMessage {
+export interface GrpcMessage {
   readonly message?: Buffer;
   readonly token?: string | null;
+  /** Makes etcd fail the call at once if there is no leader. */
+  readonly requiresLeader?: boolean;
   /** Keeps the request open, for calls whose response stream ends when the request ends. */
   readonly stays?: boolean;
 }
@@ -59,7 +61,7 @@ interface GrpcMessage {
 export function grpcRequest(
   session: Pick<CallSession, 'request'>,
   method: string,
-  { message = Buffer.alloc(0), token = null, stays: staysOpen = false }: GrpcMessage = {},
+  { message = Buffer.alloc(0), token = null, requiresLeader, stays: staysOpen }: GrpcMessage = {},
 ): ClientHttp2Stream {
   const request = session.request({
     ':method': 'POST',
@@ -67,11 +69,13 @@ export function grpcRequest(
     'content-type': 'application/grpc',
     te: 'trailers',
     ...(token === null ? {} : { token }),
+    ...(requiresLeader && { hasleader: 'true' }),
   });
   const prefix = Buffer.alloc(prefixBytes);
   prefix.writeUInt32BE(message.length, 1);
-  request.write(Buffer.concat([prefix, message]));
-  if (!staysOpen) request.end();
+  const bytes = Buffer.concat([prefix, message]);
+  if (staysOpen) request.write(bytes);
+  else request.end(bytes);
   return request;
 }
 

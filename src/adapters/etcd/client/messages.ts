@@ -16,6 +16,8 @@ const { root } = protobuf.parse(`
   message RangeRequest { bytes key = 1; bool keysOnly = 8; }
   message HashKVRequest { int64 revision = 1; }
   message HashKVResponse { uint32 hash = 2; int64 compactRevision = 3; }
+  message LeaseTimeToLiveRequest { int64 id = 1; }
+  message LeaseTimeToLiveResponse { int64 ttl = 3; int64 grantedTtl = 4; }
   message TxnResponse { Header header = 1; bool succeeded = 2; repeated ResponseOp responses = 3; }
   message ResponseOp { DeleteRangeResponse deleteRange = 3; TxnResponse transaction = 4; }
   message DeleteRangeResponse { int64 deleted = 2; }
@@ -46,6 +48,7 @@ type Header = { readonly revision: Int64 } | null;
 interface Requests {
   RangeRequest: { key: Buffer; keysOnly: boolean };
   HashKVRequest: { revision: number };
+  LeaseTimeToLiveRequest: { id: string };
   WatchRequest: {
     create: Record<'key' | 'rangeEnd', Buffer> &
       Record<'progressNotify' | 'fragment', boolean> & { startRevision: number };
@@ -62,6 +65,7 @@ export interface Responses {
     isLearner: boolean;
   };
   HashKVResponse: { hash: number; compactRevision: Int64 };
+  LeaseTimeToLiveResponse: Record<'ttl' | 'grantedTtl', Int64>;
   TxnResponse: {
     header: Header;
     succeeded: boolean;

@@ -1,17 +1,10 @@
-import { deadline, hasExpired } from '../../../base/clock/deadline.ts';
 import { textOf } from '../../../base/errors/e2d-error.ts';
 import { Connection, type ConnectionOptions, currentEndpointTls } from './connection.ts';
 import { createEtcdEndpoint } from './create-endpoint.ts';
 import { idFromWire } from './decode.ts';
 import type { CallOptions, EtcdEndpoint, StatusResponse } from './endpoint.ts';
-import {
-  EtcdError,
-  errorAtEndpoint,
-  ignoreAuthError,
-  isEtcdAuthError,
-  toEtcdError,
-} from './etcd-error.ts';
-import { dialHttp2, grpcRequest, grpcResponse } from './grpc-over-http2.ts';
+import { EtcdError, ignoreAuthError, isEtcdAuthError, toEtcdError } from './etcd-error.ts';
+import { dialHttp2 } from './grpc-over-http2.ts';
 import { loadEtcd3 } from './load-etcd3.ts';
 import type { Responses } from './messages.ts';
 import { plainReason } from './plain-reason.ts';
@@ -19,10 +12,10 @@ import { readOnlyEndpoint } from './read-only-endpoint.ts';
 import { SharedSession } from './shared-session.ts';
 import { openSnapshot } from './snapshot-stream.ts';
 import { type Symptom, SymptomError } from './symptoms.ts';
+import { unaryCall } from './unary-call.ts';
 import { watchKeys } from './watch-stream.ts';
 
 const defaultTimeoutMs = 5_000;
-const maxResponseBytes = 64 * 1024;
 
 /**
  * A read-only endpoint whose revisions, snapshots and watches all come from one TCP
@@ -123,24 +116,11 @@ class PinnedConnection {
 
   async #send(method: string, message: Buffer, options: CallOptions): Promise<Buffer> {
     const { signal, timeoutMs = defaultTimeoutMs } = options;
-    const limit = deadline(timeoutMs, signal);
-    const share = new SharedSession(this.#session);
-    const cancel = () => share.destroy();
-    limit.addEventListener('abort', cancel);
-    try {
-      limit.throwIfAborted();
-      const request = grpcRequest(share, method, { message, token: this.#token });
-      return await grpcResponse(request, maxResponseBytes);
-    } catch (error) {
-      if (error instanceof EtcdError) throw errorAtEndpoint(this.#url, error);
-      this.lost.throwIfAborted();
-      const [code, reason] = hasExpired(limit)
-        ? (['deadline', `no answer within ${timeoutMs} ms`] as const)
-        : ([signal?.aborted ? 'aborted' : 'unavailable', plainReason(textOf(error))] as const);
-      throw new EtcdError(code, `${this.#url}: ${reason}.`, error);
-    } finally {
-      limit.removeEventListener('abort', cancel);
-    }
+    const call = { method, message, signal, timeoutMs, token: this.#token };
+    return unaryCall(this.#url, this.#session, call).catch((error: EtcdError) => {
+      if (['unavailable', 'aborted', 'deadline'].includes(error.code)) this.lost.throwIfAborted();
+      throw error;
+    });
   }
 }
 

@@ -77,7 +77,8 @@ describe.each([3, 1])('a healthy cluster of %i', (size) => {
     onTestFinished(() => emitWarning.mockRestore());
     const endpoint = open(cluster.member(0).clientUrl);
     const { signal } = new AbortController();
-    await Promise.all(Array.from({ length: 32 }, () => endpoint.grantedTime('1', { signal })));
+    for (const query of [endpoint.timeToLive, endpoint.grantedTime])
+      await Promise.all(Array.from({ length: 32 }, () => query('1', { signal })));
     expect(emitWarning).not.toHaveBeenCalled();
   });
 

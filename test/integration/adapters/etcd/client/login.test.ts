@@ -86,6 +86,7 @@ describe.each([
     read: (etcd) => etcd.get('/a'),
     write: (etcd) => etcd.put('/a', 'b'),
     lease: async (etcd) => etcd.renewLease(await etcd.grantLease(60)),
+    'lease query': (etcd) => etcd.grantedTime('1'),
     hash: (etcd) => etcd.hashKv(0),
     async snapshot(etcd) {
       for await (const chunk of (await etcd.snapshot({ signal })).chunks) void chunk;

@@ -65,7 +65,9 @@ test('an existing endpoint uses renewed TLS files on its next call', async () =>
   const read = () => endpoint.linearizableRead().then(() => 'ok', String);
   expect(await read()).not.toBe('ok');
   await expect(endpoint.metrics(longDeadline)).rejects.toMatchObject({ code: 'unavailable' });
+  await expect(endpoint.grantedTime('1')).rejects.toMatchObject({ code: 'unavailable' });
   tlsFiles = { ca };
+  expect(await endpoint.grantedTime('1')).toBeNull();
   expect(await read()).toBe('ok');
   expect(await endpoint.metrics(longDeadline)).toHaveProperty('memberId');
   endpoint.close();
