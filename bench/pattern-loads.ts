@@ -7,7 +7,7 @@ export const keyPrefix = '/bench/';
 /** etcd's default limit. */
 const keysPerTransaction = 128;
 /** The time to write and back up all leased keys, before the first one expires. */
-const [setUpMs, setUpMsPerLease] = [15_000, 2];
+const [setUpMs, setUpMsPerLease] = [15_000, 5];
 const randomText = Buffer.from(randomBytes(1_000_000).toString('hex'));
 
 export interface Pattern {
@@ -16,7 +16,8 @@ export interface Pattern {
   readonly name: string;
   readonly keys: number;
   readonly valueBytes: number;
-  /** Creates the keys for a pattern that deletes them. It is not timed. */
+  readonly deletesKeys?: true;
+  /** Creates the leases or keys that the pattern needs. It is not timed. */
   readonly prepare?: (load: Load) => Promise<unknown>;
   readonly write: (load: Load) => Promise<unknown>;
 }
@@ -34,7 +35,8 @@ export const patterns: readonly Pattern[] = [
     name: 'A lease for each write',
     keys: 4_000,
     valueBytes: 200,
-    write: (load) => load.putEach(32, (index) => 600 + index),
+    prepare: (load) => load.grantEach((index) => 600 + index),
+    write: (load) => load.putEach(32),
   },
   {
     id: 'transactions',
@@ -48,6 +50,7 @@ export const patterns: readonly Pattern[] = [
     name: 'Mass deletion',
     keys: 200_000,
     valueBytes: 10,
+    deletesKeys: true,
     prepare: (load) => load.putInTransactions(),
     write: (load) => load.deleteAll(),
   },
@@ -56,6 +59,7 @@ export const patterns: readonly Pattern[] = [
     name: 'Mass lease expiry',
     keys: 4_000,
     valueBytes: 200,
+    deletesKeys: true,
     prepare: (load) => load.putExpiring(),
     write: (load) => load.untilEmpty(),
   },
@@ -92,13 +96,17 @@ export class Load {
     return { key: Buffer.from(`${keyPrefix}${index}`), value };
   }
 
-  async putEach(writers: number, ttlSecondsOf?: (index: number) => number): Promise<void> {
-    const put = async (index: number) => {
-      const { leaseClient, kv } = this.#client;
-      const lease = ttlSecondsOf && (await leaseClient.leaseGrant({ TTL: ttlSecondsOf(index) }));
-      if (lease) this.leases.set(index, { id: lease.ID, seconds: Number(lease.TTL) });
-      await kv.put({ ...this.pairAt(index), ...(lease && { lease: lease.ID }) });
+  async grantEach(ttlSecondsOf: (index: number) => number): Promise<void> {
+    const grant = async (index: number) => {
+      const lease = await this.#client.leaseClient.leaseGrant({ TTL: ttlSecondsOf(index) });
+      this.leases.set(index, { id: lease.ID, seconds: Number(lease.TTL) });
     };
+    await inParallel(this.#indexes, grant, { atMost: 32, signal: this.#signal });
+  }
+
+  async putEach(writers: number): Promise<void> {
+    const put = (index: number) =>
+      this.#client.kv.put({ ...this.pairAt(index), lease: this.leases.get(index)?.id ?? '0' });
     await inParallel(this.#indexes, put, { atMost: writers, signal: this.#signal });
   }
 
@@ -116,7 +124,8 @@ export class Load {
   async putExpiring(): Promise<void> {
     const expiryMs = performance.now() + setUpMs + setUpMsPerLease * this.pattern.keys;
     this.#expiryMs = expiryMs;
-    await this.putEach(32, () => Math.ceil((expiryMs - performance.now()) / 1_000));
+    await this.grantEach(() => Math.ceil((expiryMs - performance.now()) / 1_000));
+    await this.putEach(32);
   }
 
   /** Waits for the second in which the leases of `putExpiring` expire, if there are any. */

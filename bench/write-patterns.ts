@@ -16,15 +16,17 @@ import { readChangeLog } from '../src/cluster/backup/change-log/segments/read-ch
 import { snapshotRecordSchema } from '../src/cluster/backup/listing/snapshot-record.ts';
 import { BackupProcess } from '../test/support/backup-process.ts';
 import { TestCluster } from '../test/support/cluster.ts';
-import { startDelayingProxy } from '../test/support/delaying-proxy.ts';
 import { startEtcdCluster } from '../test/support/etcd-launcher.ts';
 import { fileTestStore } from '../test/support/shelf.ts';
 import { parsePositive, printTable, type Row, secondsOf } from './compare.ts';
 import { keyPrefix, Load, type Pattern, patterns } from './pattern-loads.ts';
+import { cpuSeconds, peakResidentMb } from './process-use.ts';
+import { startProxies } from './production-day/surroundings.ts';
 
 interface Writer {
   /** Clients reach etcd without a delay. */
   readonly clientUrl: string;
+  readonly pid: number;
   report(): Promise<StatusReport>;
 }
 
@@ -34,6 +36,7 @@ type Result = Awaited<ReturnType<typeof timeUntilStored>>;
 const roundTripMs = 10;
 const sampleEveryMs = 200;
 const maxExtraSeconds = 4;
+const maxMemoryMb = 400;
 /** e2d reads etcd's revision every 2 s, and the read itself takes time. */
 const maxLagErrorSeconds = 3;
 
@@ -41,13 +44,15 @@ const { values: options } = parseArgs({
   options: { scale: { type: 'string' }, only: { type: 'string' }, managed: { type: 'boolean' } },
 });
 const scale = parsePositive(process.argv, '--scale', 1);
-const signal = deadline(170_000 * Math.max(1, scale));
-// Clusters stop their processes in exit handlers, which an unhandled signal would skip.
-process.once('SIGINT', () => process.exit(130));
+const ids = options.only?.split(',') ?? patterns.map((pattern) => pattern.id);
+const interrupt = new AbortController();
+const signal = deadline(300_000 * ids.length * Math.max(1, scale), interrupt.signal);
+// An immediate exit would leave etcd and e2d running.
+for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => interrupt.abort());
 
 const results = new Map<string, Result>();
 const rows: Row[] = [];
-for (const id of options.only?.split(',') ?? patterns.map((pattern) => pattern.id)) {
+for (const id of ids) {
   const unscaled = patterns.find((pattern) => pattern.id === id);
   if (unscaled === undefined) throw new Error(`bench/pattern-loads.ts has no pattern "${id}".`);
   const pattern = { ...unscaled, keys: Math.ceil(unscaled.keys * scale) };
@@ -87,16 +92,18 @@ async function startWriter(directory: string, cleanUps: CleanUps): Promise<Write
     cleanUps.push(() => cluster.destroy());
     await cluster.startHealthy();
     const node = cluster.node(0);
-    return { clientUrl: node.endpoint, report: () => node.report() };
+    return { clientUrl: node.endpoint, pid: Number(node.e2dPid), report: () => node.report() };
   }
   const etcd = await startEtcdCluster(1);
   cleanUps.push(() => etcd.stop());
   const { clientUrl } = etcd.member(0);
-  const proxy = await startDelayingProxy(clientUrl, roundTripMs);
-  const backup = new BackupProcess(['--etcd-endpoints', proxy.url, ...flags]);
-  cleanUps.push(proxy.stop, () => backup.destroy());
+  // In this process, the busy client would lengthen the round trip.
+  const proxy = await startProxies(roundTripMs, [clientUrl]);
+  cleanUps.push(proxy.stop);
+  const backup = new BackupProcess(['--etcd-endpoints', proxy.urls, ...flags]);
+  cleanUps.push(() => backup.destroy());
   await backup.hasStored(1);
-  return { clientUrl, report: () => backup.report() };
+  return { clientUrl, pid: Number(backup.pid), report: () => backup.report() };
 }
 
 /** Also compares the lag in status with the age of the oldest revision that is not stored. */
@@ -107,21 +114,29 @@ async function timeUntilStored(write: () => Promise<unknown>, writer: Writer, cl
     for (;;) {
       const isLastRevision = !isWriting;
       const revision = Number((await client.maintenance.status()).header.revision);
-      const atMs = performance.now();
-      samples.push({ revision, atMs });
+      samples.push({ revision, atMs: performance.now() });
       const health = (await writer.report()).snapshots?.health;
+      const nowMs = performance.now();
       const oldest = samples.find((one) => one.revision > (health?.restorableRevision ?? 0));
       if (oldest === undefined && isLastRevision) return;
-      lagSeconds = Math.max(lagSeconds, (atMs - (oldest?.atMs ?? atMs)) / 1_000);
+      lagSeconds = Math.max(lagSeconds, (nowMs - (oldest?.atMs ?? nowMs)) / 1_000);
       reportedLagSeconds = Math.max(reportedLagSeconds, (health?.behindMs ?? 0) / 1_000);
       await pause(sampleEveryMs, undefined, { signal });
     }
   };
+  const cpuSecondsBefore = cpuSeconds(writer.pid);
   const writing = secondsOf(write).finally(() => {
     isWriting = false;
   });
   const [writtenSeconds, storedSeconds] = await Promise.all([writing, secondsOf(sample)]);
-  return { writtenSeconds, storedSeconds, lagSeconds, reportedLagSeconds };
+  return {
+    writtenSeconds,
+    storedSeconds,
+    lagSeconds,
+    reportedLagSeconds,
+    cpuSeconds: cpuSeconds(writer.pid) - cpuSecondsBefore,
+    peakMb: peakResidentMb(writer.pid),
+  };
 }
 
 /** Reads the change log as a restore does, and checks every value, lease, TTL and deletion. */
@@ -149,8 +164,8 @@ async function requireComplete(directory: string, load: Load): Promise<void> {
     }
   }
   objects.close();
-  const { keys, prepare } = load.pattern;
-  if (found.put.size !== keys || found.delete.size !== (prepare ? keys : 0))
+  const { keys, deletesKeys } = load.pattern;
+  if (found.put.size !== keys || found.delete.size !== (deletesKeys ? keys : 0))
     throw new Error(`${keys} keys have ${found.put.size} puts and ${found.delete.size} deletions.`);
 }
 
@@ -171,6 +186,14 @@ function rowsOf({ name, keys }: Pattern, result: Result): readonly Row[] {
       reference: [result.lagSeconds],
       goal: `within ${maxLagErrorSeconds} s`,
       met: (e2d, reference) => Math.abs(e2d - reference) <= maxLagErrorSeconds,
+    },
+    {
+      measure: `${name}: peak memory`,
+      unit: 'MB',
+      e2d: [result.peakMb],
+      reference: null,
+      goal: `under ${maxMemoryMb}`,
+      met: (e2d) => e2d < maxMemoryMb,
     },
   ];
 }
