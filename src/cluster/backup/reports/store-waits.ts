@@ -6,6 +6,8 @@ import type { LogEvent } from '../../shared/log-events.ts';
 import { formatWholeSeconds } from './snapshot-status.ts';
 
 const slowAfterMs = 10_000;
+/** Long enough for the next call to become slow too, so that the warning does not come and go. */
+const rememberMs = 2 * slowAfterMs;
 const logEveryMs = 600_000;
 
 interface Wait {
@@ -19,6 +21,7 @@ interface Wait {
 export class StoreWaits {
   readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #waits = new Set<Wait>();
+  #lastAnswered: (Wait & { readonly untilMs: number }) | null = null;
   #loggedAtMs = -Infinity;
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
@@ -32,7 +35,9 @@ export class StoreWaits {
       const wait = { place, doing, sinceMs: this.#clock.nowMs() };
       this.#waits.add(wait);
       try {
-        return await call(wait);
+        const result = await call(wait);
+        this.#lastAnswered = { ...wait, untilMs: this.#clock.nowMs() };
+        return result;
       } finally {
         this.#waits.delete(wait);
       }
@@ -52,16 +57,19 @@ export class StoreWaits {
     };
   }
 
-  /** Describes the longest current wait, or returns null if none is unusual. */
+  /** Describes the longest of the current waits and the last one. Null if none is unusual. */
   warning(): string | null {
     const nowMs = this.#clock.nowMs();
-    const [longest] = [...this.#waits]
-      .filter(({ sinceMs }) => nowMs - sinceMs >= slowAfterMs)
-      .sort((first, second) => first.sinceMs - second.sinceMs);
+    const current = [...this.#waits].map((wait) => ({ ...wait, untilMs: nowMs }));
+    const [longest] = current
+      .concat(this.#lastAnswered ?? [])
+      .map((wait) => ({ ...wait, waitedMs: wait.untilMs - wait.sinceMs }))
+      .filter(({ waitedMs, untilMs }) => waitedMs >= slowAfterMs && nowMs - untilMs < rememberMs)
+      .sort((first, second) => second.waitedMs - first.waitedMs);
     if (longest === undefined) return null;
     return (
       `the backup store ${longest.place} is slow or does not answer: e2d has waited ` +
-      `${formatWholeSeconds(nowMs - longest.sinceMs)} to ${sanitize(longest.doing)}. Check the ` +
+      `${formatWholeSeconds(longest.waitedMs)} to ${sanitize(longest.doing)}. Check the ` +
       'storage service, the network and any proxy'
     );
   }

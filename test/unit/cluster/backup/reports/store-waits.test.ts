@@ -30,3 +30,22 @@ test('an upload is slow while the backup store takes no data, and is logged once
   await expect(upload).rejects.toThrow('refused');
   expect([warningAfter(60), logged]).toEqual([null, ['store.slow']]);
 });
+
+test('a slow answer is reported until a quick one follows, or for 20 s', async () => {
+  let nowMs = 0;
+  const waits = new StoreWaits({ nowMs: () => nowMs });
+  const store = waits.watch(new MemoryStore());
+  const answerAfter = (seconds: number) => {
+    const listing = store.list('', new AbortController());
+    nowMs += seconds * 1_000;
+    return listing;
+  };
+  await answerAfter(12);
+  nowMs += 19_000;
+  expect(waits.warning()).toContain('12s to list');
+  nowMs += 1_000;
+  expect(waits.warning()).toBeNull();
+  await answerAfter(12);
+  await answerAfter(1);
+  expect(waits.warning()).toBeNull();
+});
