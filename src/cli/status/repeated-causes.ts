@@ -5,7 +5,8 @@ export const adviceLabel = '  What to do: ';
 
 /**
  * One failure can cause several verdicts and warnings. Each line names the part that failed,
- * but only one has the details: the advice if it quotes them, or else the first.
+ * but only one has the details: the advice if it quotes them, or else a warning that says nothing
+ * more, or else the first.
  */
 export function withEachCauseOnce(
   lines: readonly string[],
@@ -21,7 +22,11 @@ export function withEachCauseOnce(
 
 function withDetailsOnce(lines: readonly string[], details: string): readonly string[] {
   const quoting = lines.filter((line) => line.includes(details));
-  const [full = ''] = [...quoting.filter((line) => line.startsWith(adviceLabel)), ...quoting];
+  const [full = ''] = [
+    ...quoting.filter((line) => line.startsWith(adviceLabel)),
+    ...quoting.filter((line) => line.startsWith(`Warning${details}`)),
+    ...quoting,
+  ];
   const kept = lines.indexOf(full);
   return lines.map((line, index) =>
     index === kept ? line : line.replace(details, `: see ${index < kept ? 'below' : 'above'}`),

@@ -50,6 +50,15 @@ test.each([
   expect(metricsText(report)).toContain(`e2d_unknown_seconds{subject="quorum",cause="${cause}"`);
 });
 
+test('a warning that consists of a repeated cause keeps its text', () => {
+  const error = { code: 'unavailable', message: 'no connection (connect ECONNREFUSED)' };
+  const probe = probed({ status: error, linearizable: error, serializable: error });
+  const report = { ...reportOf(settledVoter().send(probe)), warnings: [error.message] };
+  const lines = renderStatus(report, { colour: false }).split('\n');
+  const quoting = lines.filter((line) => line.includes(error.message));
+  expect(quoting).toEqual([`Warning: ${error.message}`]);
+});
+
 test('S24: a cluster is not recovered because the TLS handshake with it fails', () => {
   const error = { code: 'unavailable', message: 'certificate has expired' };
   const probe = probed({ status: error, linearizable: error, serializable: error });
