@@ -296,7 +296,8 @@ export function logAdminRequest(
   const { order } = parameters;
   const isRecovery = order instanceof Object && 'kind' in order && order.kind === 'rebuild';
   const request = method === 'restore' && isRecovery ? 'recover' : method;
+  const isPoll = method === 'saveSnapshot' && parameters.since !== undefined;
   if (refusal !== null) log.warn(fields, `Refused a request from ${by}: ${refusal}.`);
-  else if (isMutation) log.info(fields, `Received a request from ${by}: ${request}.`);
+  else if (isMutation && !isPoll) log.info(fields, `Received a request from ${by}: ${request}.`);
   else log.trace(fields, `Query from ${by}: ${method}.`);
 }

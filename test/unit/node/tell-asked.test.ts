@@ -24,3 +24,13 @@ test.each([
     expect(output).not.toContain('[object');
   }
 });
+
+test('logs a request for a snapshot once, however often the caller polls', async () => {
+  const lines: string[] = [];
+  const destination = { write: (line: string) => void lines.push(line) };
+  const log = await createLog({ level: 'info', format: 'json', destination });
+  const request = { method: 'saveSnapshot', isMutation: true, refusal: null };
+  for (const parameters of [{}, { since: 1 }, { since: 1 }])
+    logAdminRequest({ ...request, parameters, caller: { kind: 'local' } }, log);
+  expect(lines).toHaveLength(1);
+});
