@@ -247,6 +247,19 @@ export const restoreGuards: readonly Guard[] = [
     caughtBy: { file: 'test/unit/machines/backup/wrong-clock.test.ts', test: 'inside one segment' },
   },
   {
+    id: 'S30-unbroken-at-stop',
+    rule: 'S30',
+    guard: 'a change log is listed again before it is reported as complete',
+    prevents: 'e2d backup stops with success, although its last writes cannot be restored.',
+    file: 'src/cluster/backup/change-log/continuous-backup.ts',
+    find: 'await requireUnbrokenLog(await this.#deps.open(), stored.snapshotId, { signal });',
+    without: '',
+    caughtBy: {
+      file: 'test/integration/cluster/backup/change-log/coverage.test.ts',
+      test: 'has lost a segment is not reported as complete',
+    },
+  },
+  {
     id: 'S30-backfill',
     rule: 'S30',
     guard: 'the previous change log is continued up to a new snapshot',

@@ -23,6 +23,7 @@ import { clearRestoreTestDir } from '../../cluster/restore/restore-test-dir.ts';
 import { toErrorInfo } from '../../cluster/shared/to-error-data.ts';
 import type { ControlMethods } from '../admin-api/requests.ts';
 import { ownChartHash } from '../chart-hash.ts';
+import { checkOwnStore } from '../check-store-method.ts';
 import type { NodeControl } from '../control.ts';
 import { Driver } from '../driver/driver.ts';
 import { ResourceStack } from '../driver/resource-stack.ts';
@@ -163,6 +164,7 @@ function commandMethods(
       stopped,
       clock,
     }),
+    checkStore: (parameters) => checkOwnStore(backup, parameters, stopped),
     store: (_, caller) => storeReportOf(config.snapshots, process.env, caller.kind),
   };
 }

@@ -24,6 +24,7 @@ import { RecordQueue } from './record-queue.ts';
 import type { SegmentFiles } from './segment-files.ts';
 import type { WrittenSegment } from './segments/store-segment.ts';
 import { StoreUsageMeter } from './store-usage-meter.ts';
+import { requireUnbrokenLog } from './watch-change-log.ts';
 
 /** Applies only if continuous backup is off, and then nothing is followed. */
 const defaultDelayMs = 5_000;
@@ -197,7 +198,13 @@ export class ContinuousBackup {
   /** Like `storeLast`, but a running watch continues. Returns the last stored revision, or null. */
   async storeNow(signal: AbortSignal, owner: LogOwner): Promise<number | null> {
     const snapshotId = this.followedId;
-    if (snapshotId === null) return (await this.storeLast(signal, owner))?.revision ?? null;
+    if (snapshotId === null) {
+      const stored = await this.storeLast(signal, owner);
+      if (stored === null) return null;
+      // S30: objects may have been deleted since this node opened the change log.
+      await requireUnbrokenLog(await this.#deps.open(), stored.snapshotId, { signal });
+      return stored.revision;
+    }
     const log = this.#createLog({ snapshotId, endpoint: owner.endpoint });
     await log.catchUp(signal);
     await this.store(signal);

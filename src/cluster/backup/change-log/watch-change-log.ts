@@ -52,6 +52,17 @@ export async function watchChangeLog(
   }
 }
 
+/** Throws `ChangeLogEndedError` if a change log has lost its snapshot, or has a gap. */
+export async function requireUnbrokenLog(
+  { catalogue, keys }: StoreView,
+  snapshotId: string,
+  { signal }: Bounds,
+): Promise<void> {
+  const record = requireBaseSnapshot(await catalogue.list({ signal }), snapshotId);
+  const { breaks, end } = await listChangeLog(catalogue.store.objects, record, { keys, signal });
+  if (breaks.some(({ kind }) => kind === 'missing')) throw missingSegmentError(end.revision);
+}
+
 /**
  * Returns the base snapshot of a change log. Throws `ChangeLogEndedError` if the log would be
  * unusable.

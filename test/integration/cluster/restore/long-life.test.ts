@@ -1,9 +1,11 @@
 import { once } from 'node:events';
+import { rm } from 'node:fs/promises';
 import { Etcd3 } from 'etcd3';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, assert, beforeAll, expect, test } from 'vitest';
 import type { StatusReport } from '../../../../machines/status-report.ts';
 import { metaKey } from '../../../../src/cluster/backup/listing/layout.ts';
 import { STORE_MARKER_FILE } from '../../../../src/cluster/backup/listing/store-marker.ts';
+import { storeRecordIn } from '../../../../src/cluster/backup-only/store-record-file.ts';
 import { BackupProcess } from '../../../support/backup-process.ts';
 import { TestCluster } from '../../../support/cluster.ts';
 import { fill, putKey } from '../../../support/keyspace.ts';
@@ -116,6 +118,10 @@ async function deniedDeletes(writer: StoreWriter): Promise<void> {
   const denial = expect.stringContaining('s3:DeleteObject');
   expect(snapshots).toMatchObject({ fault: null, retention: { removed: 0, refusal: denial } });
   expect(warnings).toContainEqual(denial);
+  expect(await writer.checkStore()).toMatchObject({
+    checkedBy: 'node',
+    checks: expect.arrayContaining([expect.objectContaining({ problem: denial })]),
+  });
 }
 
 async function fullStore(writer: StoreWriter): Promise<void> {
@@ -189,4 +195,19 @@ test.each([
   const revision = await put();
   for (const writer of writers) await writer.hasStored(revision);
   await Promise.all(writers.map(scenario));
+});
+
+test('S30: e2d backup replaces a snapshot that expires just before it stops', async () => {
+  const [, writer] = writers;
+  assert(writer !== undefined);
+  const { server, shelf } = writer;
+  // This is the advice for a backup store that is lost.
+  await rm((await storeRecordIn(backup.stateDir).path()) ?? '');
+  await shelf.hasSnapshot(1);
+  const revision = await put();
+  await writer.hasStored(revision);
+  for (const { bucket, key } of server.objects())
+    if (!key.endsWith(STORE_MARKER_FILE)) server.remove(bucket, key);
+  expect(await backup.end()).toBe(0);
+  expect((await shelf.snapshots())[0]?.revision).toBeGreaterThanOrEqual(revision);
 });

@@ -5,6 +5,7 @@ import { readChangeLog } from '../../../../src/cluster/backup/change-log/segment
 import { storeRecordIn } from '../../../../src/cluster/backup-only/store-record-file.ts';
 import type { MachineMarker } from '../../../../src/cluster/disk/machine-marker.ts';
 import { BackupProcess } from '../../../support/backup-process.ts';
+import { callE2d } from '../../../support/call-e2d.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';
 import type { S3TestStore } from '../../../support/shelf.ts';
 import type { TestNode } from '../../../support/test-node.ts';
@@ -60,6 +61,16 @@ export class StoreWriter {
     return process instanceof BackupProcess
       ? this.until(what, async () => holds(await storeRecordIn(process.stateDir).read()))
       : process.hasRecorded(what, ({ store }) => holds(store));
+  }
+
+  /** The command gets no credentials. */
+  async checkStore(): Promise<unknown> {
+    const { process } = this;
+    const flags =
+      process instanceof BackupProcess
+        ? ['--state-dir', process.stateDir]
+        : ['--data-dir', process.dataDir];
+    return JSON.parse((await callE2d('snapshot', 'check-store', '--json', ...flags)).out);
   }
 
   /** Reads these revisions from all change logs, in order. */
