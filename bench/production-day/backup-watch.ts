@@ -31,6 +31,18 @@ export async function awaitBackup(side: Side, value = ''): Promise<void> {
   await waitUntil(async () => (await read()) >= revision, { what, withinMs, everyMs });
 }
 
+/** Waits for the comparison or snapshot that an event caused, so that it ends in its own phase. */
+export async function awaitVerified(side: Side): Promise<void> {
+  const isVerified = async () => {
+    const reports = await Promise.all(side.daemons().map((daemon) => daemon.report()));
+    const states = reports.flatMap(({ snapshots }) => snapshots ?? []);
+    const health = states.find(({ changes }) => changes !== undefined)?.health;
+    if (health === undefined || states.some(({ state }) => state === 'taking')) return false;
+    return !health.isUncompared && health.verifiedRevision === health.restorableRevision;
+  };
+  await waitUntil(isVerified, { what: 'the backup is verified', withinMs, everyMs });
+}
+
 /** Measures the lag by the client's own clock, until `signal` is aborted. */
 export async function longestLagSeconds(side: Side, load: Load, signal: AbortSignal) {
   const read = storedRevisionReader(side);

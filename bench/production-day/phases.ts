@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { secondsOf } from '../compare.ts';
 import { flushDisk } from '../digest-database.ts';
 import { findNodeWithRole } from '../roles.ts';
-import { awaitBackup, longestLagSeconds, takePeakMb } from './backup-watch.ts';
+import { awaitBackup, awaitVerified, longestLagSeconds, takePeakMb } from './backup-watch.ts';
 import { keyAt, keyCountOf } from './database.ts';
 import { Load } from './load.ts';
 import type { Figures, Result } from './results.ts';
@@ -98,7 +98,8 @@ async function underLoad(
     if (lag === null) return { ...figures, ...writes };
     await awaitBackup(side);
     ended.abort();
-    return { ...figures, ...writes, lagSeconds: await lag };
+    const afterwardsSeconds = await secondsOf(() => awaitVerified(side));
+    return { ...figures, ...writes, afterwardsSeconds, lagSeconds: await lag };
   } finally {
     ended.abort();
     load.close();

@@ -24,6 +24,7 @@ export const figureTitles = {
   p99Ms: '99th percentile of writes, ms',
   writes: 'Writes',
   lagSeconds: 'Longest lag of the backup, s',
+  afterwardsSeconds: 'Comparisons and snapshots afterwards, s',
   peakMb: 'Peak memory of e2d, MB',
 } as const;
 
