@@ -68,6 +68,7 @@ export const diskFaults: Readonly<Record<DiskKind, Inject>> = {
       const start = machine.powerOff();
       const { data } = machine.disk;
       machine.dataLost = true;
+      world.rolledBackMembers.add(older.memberId);
       machine.disk.rollBack(copy, data === null ? 0 : lastIndex(data));
       start();
     };
@@ -111,7 +112,7 @@ function unmountDisk(world: World, machine: SimulatedMachine, fault: DrawnFault)
   return () => {
     // An e2d that has never seen the disk uses the mount point. The empty disk then hides its data.
     if (!machine.knowsDisk && disk.wouldHideData) {
-      world.recordDiskLoss(machine);
+      world.recordDiskLoss(machine, 'mount-hid-data');
       disk.wipe();
       machine.killEtcd();
     }

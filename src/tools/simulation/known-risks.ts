@@ -13,9 +13,7 @@ export const knownRiskRows = {
   'old-majority-isolated': 'The old majority has quorum',
   'recovered-twice': 'You run `e2d recover` on two nodes',
   'looks-like-first-start': 'There is no backup store and no `--cluster-exists`',
-  'restarted-after-shutdown': 'After a clean shutdown, the old cluster restarts',
   'unnoticed-copy': 'A cluster is lost before it has noticed a copy',
-  'unnoticed-clone': 'Cloned machines share the backup store',
   'joined-unrelated-cluster': 'An unrelated cluster reaches the gossip',
   'majority-lost': 'A majority of disks is lost',
   'restore-waits': 'All disks are lost, and an identity file is lost',
@@ -26,6 +24,9 @@ export const knownRiskRows = {
   'voter-failed-during-removal': 'Another voter fails just after e2d has checked quorum',
   'removal-limit': 'The hourly removal limit is reached',
   'repeated-disk-loss': 'One machine loses its disk repeatedly',
+  'unseen-rollback': 'Writes are made and rolled back while e2d is disconnected',
+  'shared-store': 'Two clusters write to one backup store at the same time',
+  'unnoticed-clone': 'A clone, such as a copy of a virtual machine',
 } as const;
 
 export type KnownRisk = keyof typeof knownRiskRows;

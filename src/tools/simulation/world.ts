@@ -57,6 +57,8 @@ export interface SnapshotSettings {
   readonly changes?: { readonly delayMs: number; readonly fullIntervalMs: number };
 }
 
+type DiskLossRisk = Extract<KnownRisk, 'majority-lost' | 'mount-hid-data'>;
+
 /** Observes a whole world. */
 export interface WorldWatcher extends ProcessWatcher {
   configChanged(event: ConfigChangeEvent): void;
@@ -78,10 +80,15 @@ export class World implements SharedWorld {
   /** The known risks that a checker needed to explain a bad outcome. */
   readonly knownRisks = new Set<KnownRisk>();
   /** Clusters that lost more disks than quorum tolerates, so acknowledged writes may be gone. */
-  readonly lostClusters = new Set<ClusterId>();
+  readonly lostClusters = new Map<ClusterId, DiskLossRisk>();
+  /** True if a known risk has left nodes in two clusters, and e2d cannot know that it is wrong. */
+  isBeyondRemedy = false;
+  readonly removals: ConfigChangeEvent[] = [];
   /** When all machines were rolled back to an older copy, and when that copy was made. */
   readonly #rollBacks: { readonly copiedAtMs: number; readonly atMs: number }[] = [];
   readonly #afterRollback: (() => void)[] = [];
+  /** The members whose disk alone was rolled back. */
+  readonly rolledBackMembers = new Set<MemberId>();
   /** Lineages that an operator discarded by name. */
   readonly givenUp = new Set<string>();
   /** Clusters that an operator declared lost, and asked e2d to rebuild. */
@@ -135,6 +142,7 @@ export class World implements SharedWorld {
       },
       {
         onConfigChange: (event) => {
+          if (event.kind === 'remove') this.removals.push(event);
           for (const watcher of watchers) watcher.configChanged(event);
         },
         modelAt: (host) => this.#worldAt(host).etcd,
@@ -225,6 +233,18 @@ export class World implements SharedWorld {
     if (clusterId !== undefined) this.replaced.add(clusterId);
   }
 
+  /** Records the known risk that explains a bad outcome. Returns false if there is none. */
+  accept(risk: KnownRisk | null | undefined): boolean {
+    if (risk) this.knownRisks.add(risk);
+    return Boolean(risk);
+  }
+
+  /** Tells whether a machine has the data of a member that was removed from a lost cluster. */
+  isStandbyOfLostCluster({ disk: { kept } }: SimulatedMachine): boolean {
+    if (kept === null || !this.lostClusters.has(kept.clusterId)) return false;
+    return this.removals.some((one) => one.memberId === kept.memberId && !this.isForgotten(one));
+  }
+
   /** Returns our clusters that first ran after this one did. */
   successorsOf(clusterId: ClusterId): readonly ClusterId[] {
     const ids = this.clusterIds;
@@ -271,12 +291,12 @@ export class World implements SharedWorld {
    * Records the loss of a machine's disk, whether or not quorum survives it. An empty disk is not a
    * loss.
    */
-  recordDiskLoss(machine: SimulatedMachine): void {
+  recordDiskLoss(machine: SimulatedMachine, risk: DiskLossRisk = 'majority-lost'): void {
     const { isEmpty, everything } = machine.disk;
     if (isEmpty && everything.length === 0) return;
     // An unmounted disk is lost like any other.
     for (const { clusterId } of everything) {
-      if (!this.canLoseDiskOf(machine)) this.lostClusters.add(clusterId);
+      if (!this.canLoseDiskOf(machine)) this.lostClusters.set(clusterId, risk);
     }
     machine.dataLost = true;
   }

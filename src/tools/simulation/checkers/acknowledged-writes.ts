@@ -7,6 +7,7 @@ import { keyspaceOnDisk } from '../etcd/keyspace-stream.ts';
 import { restoredFrom } from '../etcd/restored-data.ts';
 import { writeName } from '../etcd/writes.ts';
 import type { WorldEvent } from '../events.ts';
+import type { KnownRisk } from '../known-risks.ts';
 import type { World } from '../world.ts';
 import { lineageIn } from './backup-retention.ts';
 import { intactSnapshots } from './change-log.ts';
@@ -64,6 +65,8 @@ export class AcknowledgedWrites implements Checker {
   finish(world: World): void {
     this.check(world);
     for (const clusterId of world.clusterIds) this.#check(world, clusterId);
+    if (world.etcd.acknowledged.some((one) => world.isForgotten(one)))
+      world.accept('all-rolled-back');
   }
 
   #check(world: World, clusterId: ClusterId): void {
@@ -76,8 +79,9 @@ export class AcknowledgedWrites implements Checker {
       .filter((origin) => !world.isForgotten(origin))
       .filter(({ keyspace }) => keyspace.clusterId === clusterId);
     for (const successor of successors) this.#checkSuccessor(world, writes, successor);
-    if (successors.length > 0 || lostClusters.has(clusterId)) return;
-    this.#reportViolation(world, missingWrites(writes, etcd.durableWrites(clusterId)));
+    if (successors.length > 0) return;
+    const lost = missingWrites(writes, etcd.durableWrites(clusterId));
+    this.#reportViolation(world, lost, lostClusters.get(clusterId));
   }
 
   #checkSuccessor(world: World, writes: readonly AcknowledgedWrite[], origin: Origin): void {
@@ -103,19 +107,18 @@ export class AcknowledgedWrites implements Checker {
         : backedUp?.has(writeName(write.key, write.value ?? '')),
     );
     this.#reportViolation(world, missingWrites(before, kept));
-    const after = writes.filter(isLater);
-    if (world.lostClusters.has(successor.clusterId)) return;
-    if (world.givenUp.has(lineageIn(successor) ?? '')) return;
-    this.#reportViolation(world, missingWrites(after, kept));
+    const confirmed = world.givenUp.has(lineageIn(successor) ?? '') ? 'confirmed-loss' : undefined;
+    const risk = world.lostClusters.get(successor.clusterId) ?? confirmed;
+    this.#reportViolation(world, missingWrites(writes.filter(isLater), kept), risk);
   }
 
-  #reportViolation({ time }: World, lost: readonly AcknowledgedWrite[]): void {
+  #reportViolation(world: World, lost: readonly AcknowledgedWrite[], risk?: KnownRisk): void {
     const [first] = lost;
-    if (first === undefined) return;
+    if (first === undefined || world.accept(risk)) return;
     const message =
       `${lost.length} acknowledged writes are lost, starting with ${first.key} at revision ` +
       `${first.revision}`;
-    this.violations.push({ rule: 'S1', sentence: message, atMs: time.nowMs() });
+    this.violations.push({ rule: 'S1', sentence: message, atMs: world.time.nowMs() });
   }
 }
 

@@ -58,7 +58,8 @@ export class BackgroundTasksChecker implements Checker {
       );
     }
     const phase = world.rotationPhase;
-    if (phase !== null && isUnderWay(phase) && !world.machines.some(hasLostE2d)) {
+    const risk = world.machines.some(hasLostE2d) ? 'node-gone' : null;
+    if (phase !== null && isUnderWay(phase) && !world.accept(risk)) {
       this.#reportViolation(
         world,
         `the cluster is healthy, but its CA rotation is still in phase ${phase}`,

@@ -113,8 +113,10 @@ export class BackupRetentionChecker implements Checker {
     const retention = machines[0]?.config.snapshots?.retention;
     if (retention === undefined || retention.count !== null) return;
     const ageMs = time.nowMs() - (this.#finishedMs.get(id) ?? 0);
-    const toleranceMs = this.#skewsMs.size > 1 ? dayMs : uploadMs;
-    if (ageMs + toleranceMs >= retention.allMs) return;
+    const earlyMs = retention.allMs - ageMs;
+    if (earlyMs <= uploadMs) return;
+    if (this.#skewsMs.size > 1 && earlyMs <= dayMs)
+      return void this.#world().accept('wrong-clocks');
     const message = `${id} was pruned ${Math.round(ageMs / 1_000)} s after it was taken`;
     this.violations.push({ rule: 'S21', sentence: message, atMs: time.nowMs() });
   }

@@ -77,7 +77,11 @@ export class ChangeLogChecker implements Checker {
     );
     if (due === undefined) return;
     const write = writeName(due.key, due.value ?? '');
-    if (intactSnapshots(store).some((one) => writesFrom(one, store).includes(write))) return;
+    const snapshots = intactSnapshots(store);
+    if (snapshots.some((one) => writesFrom(one, store).includes(write))) return;
+    if (snapshots.some((one) => writesInDamagedLog(one, store).includes(write))) {
+      return void world.accept('damaged-segment');
+    }
     const seconds = Math.round((time.nowMs() - due.atMs) / 1_000);
     const what = `revision ${due.revision}, written ${seconds} s ago`;
     this.#reportViolation(
@@ -113,17 +117,19 @@ export function segmentsAfterSnapshot(entry: E2dEntry, { segments }: SimulatedSt
   return segments.filter(([key]) => key.startsWith(directory));
 }
 
-/** Returns the writes restorable from a snapshot, plus those after a gap that a fault caused. */
+function writesInDamagedLog(entry: E2dEntry, store: SimulatedStore): readonly string[] {
+  if (![...store.damagedSegments].some((key) => key.startsWith(segmentDirectory(entry)))) return [];
+  return writesOf(segmentsAfterSnapshot(entry, store).flatMap(([, { changes }]) => changes));
+}
+
+/** Returns the writes of a snapshot, and of its change log up to the first gap. */
 function writesFrom(entry: IntactSnapshot, store: SimulatedStore): readonly string[] {
   const laterSegments = segmentsAfterSnapshot(entry, store);
-  const isDamaged = [...store.damagedSegments].some((key) =>
-    key.startsWith(segmentDirectory(entry)),
-  );
   const listed = laterSegments.map(([key]) => ({ key, sizeBytes: 0 }));
   const contiguousKeys = new Set(
     buildChangeLog(entry.record, listed, []).segments.map(({ key }) => key),
   );
-  const restorableSegments = laterSegments.filter(([key]) => isDamaged || contiguousKeys.has(key));
+  const restorableSegments = laterSegments.filter(([key]) => contiguousKeys.has(key));
   const changes = restorableSegments.flatMap(([, segment]) => segment.changes);
   return [...entry.keyspace.writes, ...writesOf(changes)];
 }

@@ -65,7 +65,7 @@ export class CopyChecker implements Checker {
   happened(event: WorldEvent): void {
     if (event.kind === 'installed') this.#checkOriginalRestore(event);
     if (event.kind !== 'objectCreated' || !this.#isCopyShutdown(event.key)) return;
-    if (this.#isOriginalAnonymous && !this.isKnown) return;
+    if (this.#isOriginalAnonymous && this.#acceptUnnoticed()) return;
     this.#report(`the original claimed the copy's shutdown record with ${event.key}`);
   }
 
@@ -87,6 +87,10 @@ export class CopyChecker implements Checker {
     return this.#hasOriginalForgotten && (label === null || label === labelOf(this.#copy));
   }
 
+  #acceptUnnoticed(): boolean {
+    return !this.isKnown && this.#original.accept('unnoticed-copy');
+  }
+
   #isCopyShutdown(key: string): boolean {
     const [directory, lineage = ''] = key.split('/');
     return directory === shutdownDirectory && this.#copyLineages.has(lineage);
@@ -96,7 +100,7 @@ export class CopyChecker implements Checker {
     if (!this.#copy.clusterIds.includes(sourceOn(this.#original, machine))) return;
     this.isDisplaced = true;
     const isOrdered = plan.snapshot?.isOrdered === true;
-    if (!this.isKnown && (isOrdered || this.#isOriginalAnonymous)) return;
+    if ((isOrdered || this.#isOriginalAnonymous) && this.#acceptUnnoticed()) return;
     const how = isOrdered ? 'as e2d advised' : 'automatically';
     this.#report(`${machine} restored the copy's ${plan.snapshot?.id} for the original, ${how}`);
   }
@@ -108,7 +112,7 @@ export class CopyChecker implements Checker {
     if (isFirst) this.#checkRefusal(machine, source);
     if (!this.#isCopyRestored || this.#copy.clusterIds.includes(source)) return;
     this.isDisplaced = true;
-    if (!this.isKnown) return;
+    if (this.#acceptUnnoticed()) return;
     this.#report(`${machine} restored the original's ${plan.snapshot?.id} for the copy`);
   }
 
@@ -156,12 +160,15 @@ export class CopyChecker implements Checker {
     const sinceMs = this.#restoreDueSinceMs ?? nowMs;
     this.#restoreDueSinceMs = isDue ? sinceMs : null;
     if (!isDue || nowMs - sinceMs < automaticRestoreMs) return;
-    this.#report('the nodes match only the original, but its intact backup was not restored');
+    this.#report(
+      'the nodes match only the original, but its intact backup was not restored',
+      'liveness',
+    );
   }
 
-  #report(message: string): void {
+  #report(message: string, rule: Violation['rule'] = 'S33'): void {
     if (this.violations.some(({ sentence }) => sentence === message)) return;
-    this.violations.push({ rule: 'S33', sentence: message, atMs: this.#original.time.nowMs() });
+    this.violations.push({ rule, sentence: message, atMs: this.#original.time.nowMs() });
   }
 }
 

@@ -118,11 +118,21 @@ export class MembershipChecker implements Checker {
       this.#checkRequestedRemoval(event);
       return;
     }
+    this.#checkQuorum(event);
+    this.#checkLimit(event);
+    this.#checkDowntime(event);
+  }
+
+  #checkQuorum(event: ConfigChangeEvent): void {
+    const { votersBefore, memberId } = event;
     const healthyBefore = this.#knownHealthy(event);
     const before = quorumMargin(healthyBefore.length, votersBefore.length);
     const remainingVoters = votersBefore.filter((id) => id !== memberId);
     const remainingHealthy = healthyBefore.filter((id) => id !== memberId);
     const after = quorumMargin(remainingHealthy.length, remainingVoters.length);
+    if (before < 0 && !healthyBefore.includes(memberId) && before + this.#justFailed(event) >= 0) {
+      return void this.#world().accept('voter-failed-during-removal');
+    }
     if (before < 0)
       this.#reportViolation('S11', event, 'the cluster had no quorum before the removal');
     if (after < 0 || after < before) {
@@ -130,8 +140,20 @@ export class MembershipChecker implements Checker {
     }
     if (healthyBefore.includes(memberId))
       this.#reportViolation('S11', event, 'it was removed while healthy');
-    this.#checkLimit(event);
-    this.#checkDowntime(event);
+  }
+
+  /** Counts the other voters that failed too recently for any node to know. */
+  #justFailed(event: ConfigChangeEvent): number {
+    return this.#othersDown(event)
+      .map((member) => this.#unreachableMs({ ...event, member }))
+      .filter((awayMs) => awayMs > 0 && awayMs <= evidenceMaxAgeMs).length;
+  }
+
+  #othersDown({ clusterId, memberId, votersBefore, healthyBefore }: ConfigChangeEvent) {
+    const members = this.#world().etcd.clusters().get(clusterId)?.members ?? [];
+    return members.filter(
+      ({ id }) => id !== memberId && votersBefore.includes(id) && !healthyBefore.includes(id),
+    );
   }
 
   /** Checks the hourly limit on automatic removals (S14). */
@@ -144,14 +166,19 @@ export class MembershipChecker implements Checker {
     this.#removals.set(clusterId, [...removals, { atMs, memberId, peerUrl, hadData }]);
     // The count is kept in etcd, so it is lost when a client deletes it or all disks roll back.
     const resetAtMs = wereKeysDeleted(world, clusterId) ? (world.keysDeletedAtMs ?? 0) : 0;
-    const counted = removals
+    const recent = removals
       .filter((one) => one.atMs > Math.max(resetAtMs, atMs - hourMs) && !world.isForgotten(one))
-      // A machine that loses its disk repeatedly counts once, and does not block its replacement.
-      .filter((one) => one.memberId !== memberId && (hadData || one.peerUrl !== peerUrl));
+      .filter((one) => one.memberId !== memberId);
+    // A machine that loses its disk repeatedly counts once, and does not block its replacement.
+    const counted = recent.filter((one) => hadData || one.peerUrl !== peerUrl);
     const { size } = new Set(counted.map((one) => (one.hadData ? one.memberId : one.peerUrl)));
     const overrides = world.machines.map(({ maxRemovalsPerHour }) => maxRemovalsPerHour ?? 0);
     const cap = Math.max(this.#config.maxRemovalsPerHour, ...overrides);
-    if (size < cap) return;
+    if (size < cap) {
+      if (new Set(recent.map((one) => one.memberId)).size >= cap)
+        world.accept('repeated-disk-loss');
+      return;
+    }
     this.#reportViolation(
       'S14',
       event,
@@ -177,16 +204,11 @@ export class MembershipChecker implements Checker {
 
   /** Checks that a healthy member leaves only while all others are healthy (S25). */
   #checkRequestedRemoval(event: ConfigChangeEvent): void {
-    const { healthyBefore, votersBefore, memberId, leaderId } = event;
+    const { healthyBefore, memberId, leaderId } = event;
     if (memberId === leaderId) this.#reportViolation('S25', event, 'the leader was removed');
     if (!healthyBefore.includes(memberId) || this.#unreachableMs(event) > 0) return;
-    const members = this.#world().etcd.clusters().get(event.clusterId)?.members ?? [];
-    const unreachable = members.filter(
-      (member) =>
-        member.id !== memberId &&
-        votersBefore.includes(member.id) &&
-        !healthyBefore.includes(member.id) &&
-        this.#unreachableMs({ ...event, member }) > evidenceMaxAgeMs,
+    const unreachable = this.#othersDown(event).filter(
+      (member) => this.#unreachableMs({ ...event, member }) > evidenceMaxAgeMs,
     );
     if (unreachable.length === 0) return;
     this.#reportViolation(
@@ -218,9 +240,13 @@ export class MembershipChecker implements Checker {
 
   /** Checks that a removed member was down for the whole timeout (S11), or lost its data (S12). */
   #checkDowntime(event: ConfigChangeEvent): void {
-    if (!this.#hasItsData(event)) return;
     const awayMs = this.#unreachableMs(event);
     if (awayMs >= this.#config.healthCheckTimeoutMs * tolerance) return;
+    if (!this.#hasItsData(event)) {
+      const world = this.#world();
+      if (world.rolledBackMembers.has(event.memberId)) world.accept('disk-rolled-back');
+      return;
+    }
     this.#reportViolation(
       'S11',
       event,

@@ -134,6 +134,10 @@ export class RestoreChecker implements Checker {
     if (replaces !== undefined && this.#world().givenUp.has(replaces)) return;
     for (const holder of this.#world().machines) {
       if (!this.#holdsOldData(holder, plan)) continue;
+      if (this.#world().isStandbyOfLostCluster(holder)) {
+        this.#world().accept('standby-with-old-data');
+        continue;
+      }
       const message = `${name} restores plan ${plan.id}, but ${holder.name} still has its data`;
       this.#reportViolation('S2', message);
     }

@@ -35,11 +35,11 @@ export class ShutdownChecker implements Checker {
     if (body?.kind !== 'text' || world.store?.objects.has(key.replace('record', 'claim'))) return;
     const { revision } = JSON.parse(body.text);
     const clusterId = clusterOf(world, lineage);
-    if (clusterId === undefined || world.lostClusters.has(clusterId)) return;
+    if (clusterId === undefined) return;
     const missing = world.acknowledged.find(
       (write) => write.clusterId === clusterId && Number(write.revision) > revision,
     );
-    if (missing === undefined) return;
+    if (missing === undefined || world.accept(world.lostClusters.get(clusterId))) return;
     const message = `${key} ends at revision ${revision}, but ${missing.revision} was acknowledged`;
     this.violations.push({ rule: 'S29', sentence: message, atMs: world.time.nowMs() });
   }

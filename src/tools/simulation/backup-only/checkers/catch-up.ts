@@ -35,7 +35,9 @@ export class CatchUpChecker implements BackupChecker {
   async #problemWithLatest(backup: BackupReader, lineage: string | null, mayAsk = false) {
     const plan = await backup.plan({ kind: 'latest' }, requesterOf(lineage));
     if (plan.kind === 'refusal') {
-      return mayAsk && plan.reason === 'ambiguous' ? null : `is refused: ${plan.message}`;
+      if (!mayAsk || plan.reason !== 'ambiguous') return `is refused: ${plan.message}`;
+      this.#world.knownRisks.add('shared-store');
+      return null;
     }
     const { history } = this.#world.original.cluster;
     const keyspace = await restore(plan, backup, this.#world);

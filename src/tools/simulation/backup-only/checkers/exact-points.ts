@@ -7,8 +7,9 @@ import { textOf } from '../../../../base/errors/e2d-error.ts';
 import type { BackupReader } from '../../../../cluster/backup/listing/backup-reader.ts';
 import type { Keyspace } from '../../etcd/keyspace.ts';
 import { SeededRandom } from '../../seeded-random.ts';
+import type { Cluster } from '../cluster.ts';
 import { openBackup, requesterOf, restore } from '../stored-backup.ts';
-import { type BackupWorld, observeEveryMs, type TrueLineage } from '../world.ts';
+import { type BackupWorld, observeEveryMs } from '../world.ts';
 import type { BackupChecker, Report } from './backup-checker.ts';
 
 /** e2d promises times to the second. */
@@ -72,24 +73,28 @@ export class ExactPointsChecker implements BackupChecker {
     if (keyspace === null) return;
     this.restoredCount += 1;
     const truth = this.#world.lineages.get(lineage);
-    if (truth !== undefined && this.#hadThen(truth, point, keyspace)) return;
+    const sources = [...(truth?.clusters ?? [])].filter((one) =>
+      this.#hadThen(one, point, keyspace),
+    );
+    const atMs =
+      point.kind === 'time' ? point.timeMs - this.#world.epochMs : Number.POSITIVE_INFINITY;
+    if (sources.some(({ startedMs }) => startedMs - toleranceMs <= atMs)) return;
+    // In a lineage that continued across a rollback, the history that the cluster kept counts.
+    const [first] = truth?.clusters ?? [];
+    if (sources.some((one) => one !== first))
+      return void this.#world.knownRisks.add('unseen-rollback');
     // S35: an operator may ask for an unverified revision by its number, and is warned of a revert.
     if (plan.isDoubtful && point.kind === 'revision' && (truth?.clusters.size ?? 0) > 1) return;
     const result = `revision ${keyspace.revision}, whose keys the cluster did not have then`;
     this.#report('S26', `${request} restores ${result}`);
   }
 
-  #hadThen({ clusters }: TrueLineage, point: PointInTime, keyspace: Keyspace): boolean {
+  #hadThen({ history }: Cluster, point: PointInTime, keyspace: Keyspace): boolean {
     if (point.kind === 'revision' && point.revision !== keyspace.revision) return false;
-    return [...clusters].some(({ history, startedMs }, at) => {
-      const state = history.states.get(keyspace.revision);
-      if (state === undefined || !history.has(keyspace)) return false;
-      if (point.kind !== 'time') return true;
-      // e2d cannot see writes that were made and rolled back while it was disconnected. So in a
-      // lineage that continued across a rollback, the history that the cluster kept counts.
-      const sinceMs = at === 0 ? Math.max(state.sinceMs, startedMs) : state.sinceMs;
-      const atMs = point.timeMs - this.#world.epochMs;
-      return sinceMs - toleranceMs <= atMs && atMs <= state.untilMs + toleranceMs;
-    });
+    const state = history.states.get(keyspace.revision);
+    if (state === undefined || !history.has(keyspace)) return false;
+    if (point.kind !== 'time') return true;
+    const atMs = point.timeMs - this.#world.epochMs;
+    return state.sinceMs - toleranceMs <= atMs && atMs <= state.untilMs + toleranceMs;
   }
 }

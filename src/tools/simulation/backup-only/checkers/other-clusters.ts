@@ -51,7 +51,10 @@ export class OtherClustersChecker implements BackupChecker {
     if (theirs?.hosts[0] !== ours?.hosts[0]) return true;
     const overlapMs = this.#overlapMs(victimName, ownName);
     if (theirs?.clusterId !== ours?.clusterId) return overlapMs > otherIdOverlapMs;
-    return isNewest && overlapMs > cloneOverlapMs;
+    if (!isNewest) return false;
+    if (overlapMs > cloneOverlapMs) return true;
+    this.#world.knownRisks.add('unnoticed-clone');
+    return false;
   }
 
   #overlapMs(one: string, other: string): number {
