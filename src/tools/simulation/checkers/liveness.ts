@@ -1,16 +1,18 @@
-import type { ClusterId, MemberId } from '../../../../machines/facts.ts';
+import type { ClusterId } from '../../../../machines/facts.ts';
 import { isSecure } from '../../../../machines/schemes.ts';
 import type { StatusReport } from '../../../../machines/status-report.ts';
-import type { ConfigChangeEvent } from '../etcd/events.ts';
 import {
   expectedMachines,
+  isExpected,
   isHealthyAndReported,
   isUnresponsive,
   needsCertificates,
   reportsHealthy,
+  servingClusters,
   servingMachines,
   votersOf,
 } from '../health.ts';
+import type { KnownRisk } from '../known-risks.ts';
 import { runningNeighbourSizes } from '../neighbour.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
 import { notableStates } from '../state-text.ts';
@@ -27,8 +29,8 @@ import { unprovedSegments } from './unproved-segments.ts';
 const attemptMs = 2_000;
 
 /**
- * Checks that the cluster becomes healthy once all faults are healed, unless the world gives a
- * reason to wait. A node that waits must also name its rule, but naming one is not a reason.
+ * Checks that the cluster heals on its own, unless a fault was permanent. Then it may say why it
+ * waits instead, and `repair` and `MinimalLossChecker` judge its remedy.
  */
 export class LivenessChecker implements Checker {
   readonly violations: Violation[] = [];
@@ -37,20 +39,10 @@ export class LivenessChecker implements Checker {
   /** The name, state and blocker of each node that is unhealthy at the end. */
   stands: readonly string[] = [];
   readonly #isolation = new IsolationTracker();
-  /** The removed members of each cluster that may count toward the hourly limit (S14). */
-  readonly #removed = new Map<ClusterId, Set<MemberId>>();
 
   /** Must be called frequently. */
   check(world: World): void {
     this.#isolation.check(world);
-  }
-
-  configChanged(event: ConfigChangeEvent): void {
-    const { kind, clusterId, memberId, votersBefore, healthyBefore } = event;
-    // Learners do not count, and a healthy voter leaves only on request (S25).
-    if (kind !== 'remove' || !votersBefore.includes(memberId)) return;
-    if (healthyBefore.includes(memberId)) return;
-    this.#removed.set(clusterId, (this.#removed.get(clusterId) ?? new Set()).add(memberId));
   }
 
   /** Runs the world until `endMs`, and lets an attempt that has just interrupted a wait finish. */
@@ -66,7 +58,11 @@ export class LivenessChecker implements Checker {
 
   finish(world: World): void {
     this.isWell = isHealthyAndReported(world);
-    if (this.isWell) return;
+    if (this.isWell) {
+      if (world.machines.some((one) => needsCertificates(world, one)))
+        world.accept('missed-ca-rotation');
+      return;
+    }
     const serving = servingMachines(world);
     const unhealthy = expectedMachines(world).filter(
       (machine) => !serving.includes(machine) || !reportsHealthy(machine),
@@ -77,9 +73,9 @@ export class LivenessChecker implements Checker {
     const stuck = unhealthy.filter((one) => isUnresponsive(one) || blockerOf(one) === null);
     for (const machine of stuck) this.#reportViolation(world, describeNode(machine));
     if (stuck.length > 0 || (isSplit && unhealthy.length === 0)) return;
-    const stallMessage = this.#stallReason(world, { serving, unhealthy });
-    if (stallMessage !== null)
-      this.#reportViolation(world, `${stallMessage}: ${this.stands.join('; ')}`);
+    const stall = stallReason(world, { serving, unhealthy });
+    if (stall === null) world.accept(riskOfWaiting(world, { serving, unhealthy }));
+    else this.#reportViolation(world, `${stall}: ${this.stands.join('; ')}`);
   }
 
   /**
@@ -105,62 +101,6 @@ export class LivenessChecker implements Checker {
     }
   }
 
-  /** Returns why the unhealthy nodes should have recovered, or null if they may keep waiting. */
-  #stallReason(world: World, { serving, unhealthy }: Nodes): string | null {
-    if (lacksThirdNode(world, serving)) return null;
-    if (serving.length === 0 && quorumNeedsStoppedE2d(world)) return null;
-    const isLeftOut = (machine: SimulatedMachine) => needsCertificates(world, machine);
-    if (unhealthy.length > 0 && unhealthy.every(isLeftOut)) return null;
-    const hasAllData = world.machines.every(
-      ({ disk, dataLost }) => !dataLost && disk.state !== 'unreadable',
-    );
-    if (this.#isBlockedByCap(world, { serving, unhealthy })) return null;
-    if (hasAllData && !isBootstrapBlocked(world)) {
-      return 'no data was lost, but the cluster is not healthy';
-    }
-    if (unhealthy.some((machine) => hasQuorumOfDisks(world, machine, serving))) {
-      return 'a quorum of disks is available, but their members are not serving';
-    }
-    if (this.#canRejoin(world, { serving, unhealthy })) {
-      return 'the cluster is serving and may replace members, but a node has not rejoined';
-    }
-    return canRestore(world) ? 'all disks are lost, but an intact backup was not restored' : null;
-  }
-
-  /**
-   * Tells whether only removed members are left out, because etcd admits none while a voter is
-   * permanently down, and the limit on removals forbids removing that voter (S14).
-   */
-  #isBlockedByCap(world: World, { serving, unhealthy }: Nodes): boolean {
-    const [clusterId, other] = clustersOf(serving);
-    if (clusterId === undefined || other !== undefined || unhealthy.length === 0) return false;
-    const removed = this.#removed.get(clusterId) ?? new Set();
-    const { ids } = votersOf(world, clusterId);
-    const isLeftOut = ({ disk, config }: SimulatedMachine) =>
-      removed.has(disk.data?.memberId ?? '') && removed.size >= config.maxRemovalsPerHour;
-    const isDeadVoter = (machine: SimulatedMachine) =>
-      !expectedMachines(world).includes(machine) &&
-      !serving.includes(machine) &&
-      ids.includes(machine.disk.data?.memberId ?? '');
-    return unhealthy.every(isLeftOut) && world.machines.some(isDeadVoter);
-  }
-
-  /**
-   * Tells whether nothing prevents the unhealthy nodes from joining: only the newest cluster
-   * serves, every e2d is present, and the limit on removals is not reached (S14).
-   */
-  #canRejoin(world: World, { serving, unhealthy }: Nodes): boolean {
-    const [clusterId, other] = clustersOf(serving);
-    if (clusterId === undefined || other !== undefined || world.hasSuccessor(clusterId)) {
-      return false;
-    }
-    const removals = this.#removed.get(clusterId)?.size ?? 0;
-    return (
-      expectedMachines(world).length === world.machines.length &&
-      unhealthy.some(({ config }) => removals < config.maxRemovalsPerHour)
-    );
-  }
-
   #reportViolation({ time }: World, message: string): void {
     this.violations.push({ rule: 'liveness', sentence: message, atMs: time.nowMs() });
   }
@@ -175,48 +115,76 @@ function clustersOf(machines: readonly SimulatedMachine[]): readonly ClusterId[]
   return [...new Set(machines.flatMap(({ disk }) => disk.data?.clusterId ?? []))];
 }
 
-/** Tells whether a single member could grow only to two, which tolerate no failure (S13). */
-function lacksThirdNode(world: World, serving: readonly SimulatedMachine[]): boolean {
-  const [clusterId] = clustersOf(serving);
-  if (clusterId === undefined || serving.length > 1) return false;
-  return votersOf(world, clusterId).ids.length === 1 && expectedMachines(world).length === 2;
+/** Returns why the nodes should have needed no operator, or null if they may wait for one. */
+function stallReason(world: World, nodes: Nodes): string | null {
+  if (!hasPermanentFault(world)) return 'no data was lost, but the cluster is not healthy';
+  if (nodes.serving.length === 0 && hasQuorumOfDisks(world)) {
+    return 'a quorum of disks is available, but their members are not serving';
+  }
+  const [clusterId, other] = clustersOf(nodes.serving);
+  const isNewest = clusterId !== undefined && other === undefined && !world.hasSuccessor(clusterId);
+  if (isNewest && nodes.unhealthy.length > 0 && riskOfWaiting(world, nodes) === null) {
+    return 'the cluster is serving and may replace members, but a node has not rejoined';
+  }
+  return canRestore(world) ? 'all disks are lost, but an intact backup was not restored' : null;
 }
 
-/**
- * Tells whether a quorum needs a voter whose etcd has exited while its e2d is permanently down.
- * Lost machines count as down too, but are no excuse on their own. Only an operator can start that
- * etcd, and the repair afterwards checks that status says so (S28).
- */
-function quorumNeedsStoppedE2d(world: World): boolean {
-  const clusterId = world.clusterIds.at(-1);
-  if (clusterId === undefined) return false;
-  const { ids, quorum } = votersOf(world, clusterId);
-  const down = world.machines.filter(
-    ({ isGone, isE2dGone, etcd, disk }) =>
-      (isGone || isE2dGone) && !etcd?.isRunning && ids.includes(disk.data?.memberId ?? ''),
+function hasPermanentFault(world: World): boolean {
+  const { machines, clusterIds, store } = world;
+  const isHarmed = (one: SimulatedMachine) =>
+    one.dataLost ||
+    one.disk.state === 'unreadable' ||
+    !isExpected(world, one) ||
+    needsCertificates(world, one);
+  // S7: the snapshots or the gossip of another cluster prevent the first start.
+  const seesOther = (store?.entries.length ?? 0) > 0 || runningNeighbourSizes(world).length > 0;
+  return (
+    machines.some(isHarmed) ||
+    servingClusters(world).length > 1 ||
+    (clusterIds.length === 0 && seesOther)
   );
-  return down.some(({ isE2dGone }) => isE2dGone) && ids.length - down.length < quorum;
 }
 
-/**
- * Tells whether a node and a quorum of the newest cluster have their data. Older copies of a disk
- * count only when every node has a voter's data and none serves, because then no other disk can
- * have what the copies lack (S2).
- */
-function hasQuorumOfDisks(
-  world: World,
-  machine: SimulatedMachine,
-  serving: readonly SimulatedMachine[],
-): boolean {
-  const { kept } = machine.disk;
-  if (kept === null || kept.clusterId !== world.clusterIds.at(-1)) return false;
-  const { ids, quorum } = votersOf(world, kept.clusterId);
-  const isVoter = ({ disk }: SimulatedMachine) => ids.includes(disk.kept?.memberId ?? '');
-  if (!isVoter(machine)) return false;
-  const expected = expectedMachines(world);
-  if (expected.every(isVoter) && !expected.some((one) => serving.includes(one))) return true;
-  const current = expected.filter((one) => isVoter(one) && !one.disk.isOlderCopy);
-  return current.includes(machine) && current.length >= quorum;
+/** Returns the known risk that makes these nodes wait, if one does. */
+function riskOfWaiting(world: World, { serving, unhealthy }: Nodes): KnownRisk | null {
+  const { machines, store } = world;
+  const [clusterId] = clustersOf(serving);
+  const loss = world.lostClusters.get(world.clusterIds.at(-1) ?? '');
+  if (clusterId === undefined && loss !== undefined) {
+    const isRestoreWanted = machines.every(
+      ({ disk, config }) => disk.isEmpty && config.snapshots?.restorePolicy === 'auto',
+    );
+    if (!isRestoreWanted || !store?.entries.length) return loss;
+    return usesOneScheme(world) ? 'restore-waits' : 'partly-switched-to-tls';
+  }
+  if (machines.some((one) => needsCertificates(world, one))) return 'missed-ca-rotation';
+  if (expectedMachines(world).length < machines.length) return 'node-gone';
+  if (clusterId === undefined || unhealthy.length === 0) return null;
+  if (unhealthy.some((one) => world.isStandbyOfLostCluster(one))) return 'standby-with-old-data';
+  const removals = countedRemovals(world, clusterId);
+  return unhealthy.every(({ config }) => removals >= config.maxRemovalsPerHour)
+    ? 'removal-limit'
+    : null;
+}
+
+/** S14: learners do not count toward the limit, and a healthy voter leaves only on request. */
+function countedRemovals({ removals }: World, clusterId: ClusterId): number {
+  const counted = removals
+    .filter((one) => one.clusterId === clusterId && one.votersBefore.includes(one.memberId))
+    .filter(({ memberId, healthyBefore }) => !healthyBefore.includes(memberId));
+  return new Set(counted.map(({ memberId }) => memberId)).size;
+}
+
+/** Tells whether a quorum of the newest cluster has an e2d and its current data. */
+function hasQuorumOfDisks(world: World): boolean {
+  const { ids, quorum } = votersOf(world, world.clusterIds.at(-1) ?? '');
+  const isVoter = ({ disk }: SimulatedMachine) =>
+    ids.includes(disk.kept?.memberId ?? '') && !disk.isOlderCopy;
+  return expectedMachines(world).filter(isVoter).length >= quorum;
+}
+
+function usesOneScheme({ machines }: World): boolean {
+  return new Set(machines.map(({ config }) => isSecure(config.urls.peerAdvertise))).size === 1;
 }
 
 /**
@@ -236,9 +204,8 @@ export function canRestore(world: World, copies: readonly ClusterId[] = []): boo
   const ofCopies = intactSnapshots(store).filter(({ keyspace }) =>
     copies.includes(keyspace.clusterId),
   );
-  const schemes = new Set(machines.map(({ config }) => isSecure(config.urls.peerAdvertise)));
   return (
-    schemes.size === 1 &&
+    usesOneScheme(world) &&
     expectedMachines(world).filter(isReady).length === machines.length &&
     ownSnapshots.length > 0 &&
     ownSnapshots.length + ofCopies.length === store.entries.length &&
@@ -256,20 +223,6 @@ function endsUnproved(store: SimulatedStore): boolean {
   // An etcd process that ran throughout rules out a revert.
   const hasSurvivor = store.segments.at(-1)?.[1].etcdPids?.some((pid) => before.includes(pid));
   return unproved.has(lastKey) && !hasSurvivor;
-}
-
-/**
- * Tells whether no cluster has formed, and S7 forbids it: the backup store has snapshots, a node is
- * permanently down, or gossip shows a running cluster.
- */
-function isBootstrapBlocked(world: World): boolean {
-  const { clusterIds, store, machines } = world;
-  return (
-    clusterIds.length === 0 &&
-    ((store !== null && store.entries.length > 0) ||
-      expectedMachines(world).length < machines.length ||
-      runningNeighbourSizes(world).length > 0)
-  );
 }
 
 /** Returns what `e2d status` shows that the node waits for. */

@@ -153,12 +153,13 @@ test('accepts a lost quorum only if it needs a member whose e2d is permanently d
   world.links.cut(['10.0.0.2'], ['10.0.0.3']);
   world.links.cut(['10.0.0.3'], ['10.0.0.2']);
   await run.pass(30_000);
-  expect(verdict(world).said).toEqual([expect.stringMatching(/^liveness no data was lost/)]);
+  expect(verdict(world).said).toEqual([expect.stringMatching(/^liveness a quorum of disks/)]);
   stop(1);
   await run.pass(30_000);
   expect(verdict(world)).toEqual({ isWell: false, said: [] });
   // The same holds if the other missing voter's whole machine is gone.
   Object.assign(machineAt(world, 1), { isE2dGone: false, isGone: true });
+  expect([...world.knownRisks]).toEqual(['node-gone']);
   expect(verdict(world)).toEqual({ isWell: false, said: [] });
 });
 
@@ -187,4 +188,5 @@ test('excuses a node that distrusts reissued certificates only if it was no memb
   expect(verdict(world).said).toEqual([expect.stringMatching(/^liveness no data was lost/)]);
   world.absentFromRotation.add(machineAt(world, 0));
   expect(verdict(world)).toEqual({ isWell: false, said: [] });
+  expect([...world.knownRisks]).toEqual(['missed-ca-rotation']);
 });
