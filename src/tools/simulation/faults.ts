@@ -7,7 +7,6 @@ import type { DrawnFault } from './drawn-fault.ts';
 import { replaceImage } from './images/replace-image.ts';
 import { combineCleanups, noop, targetMachine } from './injection.ts';
 import type { Links } from './links.ts';
-import { runningNeighbourSizes } from './neighbour.ts';
 import { neighbourFaults, neighbourKinds } from './neighbour-faults.ts';
 import { persistentFaultKinds, persistentFaults } from './persistent-faults.ts';
 import { recoveryFaults, recoveryKinds } from './recovery-faults.ts';
@@ -204,10 +203,7 @@ const injections: Readonly<Record<FaultKind, Inject>> = {
   }),
   'wrong-size': (world, fault) => {
     const machine = targetMachine(world, fault);
-    const size = world.machines.length === 3 ? 5 : 3;
-    // Only its size tells a neighbour from this cluster, so a new node would rightly join it.
-    if (runningNeighbourSizes(world).includes(size)) return null;
-    machine.wrongSize = size;
+    machine.wrongSize = world.machines.length === 3 ? 5 : 3;
     machine.killE2d();
     return () => {
       machine.wrongSize = null;

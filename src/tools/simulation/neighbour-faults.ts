@@ -24,7 +24,6 @@ export const neighbourFaults: Readonly<Record<NeighbourKind, Inject>> = {
   'other-cluster': (world, { strength }) => {
     const sizes = [1, 3, 5].filter((size) => size !== world.machines.length);
     const requiredSize = sizes[Math.floor(strength * 10 * sizes.length) % sizes.length] ?? 5;
-    if (world.machines.some(({ wrongSize }) => wrongSize === requiredSize)) return null;
     return startNeighbourNode(world, { requiredSize, stays: strength < 0.5 });
   },
   /** All machines are clones of one on which e2d had already run, including its state directory. */

@@ -46,11 +46,11 @@ export function occupyPort(world: World, machine: SimulatedMachine): () => void 
   return () => etcd.kill();
 }
 
-/** Returns the size of each unrelated cluster that runs e2d and shares the gossip. */
-export function runningNeighbourSizes({ neighbourRecords, etcd }: World): readonly number[] {
+/** Returns the unrelated clusters that run e2d and share the gossip. */
+export function runningNeighbours({ neighbourRecords, etcd }: World) {
   return [...neighbourRecords]
     .filter(([id]) => (etcd.clusters().get(id)?.processes.length ?? 0) > 0)
-    .map(([, record]) => (JSON.parse(record) as { readonly requiredSize: number }).requiredSize);
+    .map(([id, record]) => ({ id, size: Number(JSON.parse(record).requiredSize) }));
 }
 
 /**

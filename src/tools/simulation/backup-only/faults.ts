@@ -80,14 +80,16 @@ function neighbor(optionsOf: (world: BackupWorld, fault: DrawnFault) => SiteOpti
 }
 
 function clone(world: BackupWorld, drawn: DrawnFault) {
+  if (world.isShared) return null;
   const { delayMs, keepCount, keepMs } = world.settings;
+  const writeEveryMs = drawn.strength < 0.5 ? null : 500;
+  const { cluster } = world.original;
+  const site = world.addSite({ name: 'clone', data: cluster.data, parent: cluster, writeEveryMs });
   // Without a change log, e2d can only notice a clone that has writes, and only from snapshots that
   // are kept for over a minute.
-  if (delayMs === null && (keepCount !== null || keepMs <= 60_000)) return null;
-  const writeEveryMs = drawn.strength < 0.5 && delayMs !== null ? null : 500;
-  const { cluster } = world.original;
-  const options = { name: 'clone', data: cluster.data, parent: cluster, writeEveryMs };
-  return neighbor(() => options)(world, drawn);
+  const showsInSnapshots = writeEveryMs !== null && keepCount === null && keepMs > 60_000;
+  if (delayMs === null && !showsInSnapshots) world.hiddenClone = site;
+  return backUp(world, site, drawn);
 }
 
 /** Kills the first member permanently, so that e2d may need a member that is not listed. */

@@ -45,6 +45,8 @@ export class BackupWorld {
   /** The kinds of the faults that last now, and when one last began or ended. */
   readonly activeFaults: string[] = [];
   faultsChangedMs = 0;
+  /** A clone that leaves no evidence in the backup store. */
+  hiddenClone: Site | null = null;
   onStoreChange: (change: StoreChange, writer: BackupMachine) => void = () => undefined;
   /** The cluster behind the wrong endpoint, which no machine should back up. */
   readonly stranger: Site | null;

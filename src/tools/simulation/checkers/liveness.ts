@@ -13,7 +13,7 @@ import {
   votersOf,
 } from '../health.ts';
 import type { KnownRisk } from '../known-risks.ts';
-import { runningNeighbourSizes } from '../neighbour.ts';
+import { runningNeighbours } from '../neighbour.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
 import { notableStates } from '../state-text.ts';
 import { statusOf } from '../status-of.ts';
@@ -137,7 +137,7 @@ function hasPermanentFault(world: World): boolean {
     !isExpected(world, one) ||
     needsCertificates(world, one);
   // S7: the snapshots or the gossip of another cluster prevent the first start.
-  const seesOther = (store?.entries.length ?? 0) > 0 || runningNeighbourSizes(world).length > 0;
+  const seesOther = (store?.entries.length ?? 0) > 0 || runningNeighbours(world).length > 0;
   return (
     machines.some(isHarmed) ||
     servingClusters(world).length > 1 ||

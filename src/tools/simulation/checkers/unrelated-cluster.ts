@@ -1,5 +1,6 @@
 import { volatilePrefix } from '../../../adapters/etcd/e2d-keys/keys.ts';
 import type { EtcdDisk } from '../etcd/disk.ts';
+import { runningNeighbours } from '../neighbour.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 
@@ -10,13 +11,17 @@ import type { Checker, Violation } from './checker.ts';
 export class UnrelatedClusterChecker implements Checker {
   readonly violations: Violation[] = [];
   readonly #modified = new Set<string>();
+  /** By cluster, the nodes that had its size as their `-n` while they remembered no cluster. */
+  readonly #mistakable = new Map<string, Set<string>>();
 
   check(world: World): void {
+    this.#findMistakable(world);
     for (const [clusterId, disk] of world.strangers) {
       if (this.#modified.has(clusterId)) continue;
       const modification = describeModification(disk, world.neighbourRecords.get(clusterId));
       if (modification === null) continue;
       this.#modified.add(clusterId);
+      if (this.#mistakable.has(clusterId) && world.accept('joined-unrelated-cluster')) continue;
       this.#reportViolation(
         world,
         `cluster ${clusterId} is an unrelated cluster, but ${modification}`,
@@ -29,10 +34,24 @@ export class UnrelatedClusterChecker implements Checker {
     for (const clusterId of world.strangers.keys()) {
       for (const { name, identity } of world.machines) {
         if (identity?.clusterId !== clusterId) continue;
+        if (this.#mistakable.get(clusterId)?.has(name)) {
+          world.accept('joined-unrelated-cluster');
+          world.isBeyondRemedy = true;
+          continue;
+        }
         this.#reportViolation(
           world,
           `${name} considers itself a member of the unrelated cluster ${clusterId}`,
         );
+      }
+    }
+  }
+
+  #findMistakable(world: World): void {
+    for (const { name, wrongSize, identity, disk } of world.machines) {
+      if (wrongSize === null || identity?.clusterId || !disk.isEmpty) continue;
+      for (const { id } of runningNeighbours(world).filter(({ size }) => size === wrongSize)) {
+        this.#mistakable.set(id, (this.#mistakable.get(id) ?? new Set<string>()).add(name));
       }
     }
   }

@@ -42,6 +42,11 @@ export class CatchUpChecker implements BackupChecker {
     const { history } = this.#world.original.cluster;
     const keyspace = await restore(plan, backup, this.#world);
     if (keyspace?.revision === history.revision && history.has(keyspace)) return null;
+    const writer = isE2dEntry(plan.entry) && this.#world.lineages.get(plan.entry.record.lineage);
+    if (lineage === null && writer && writer.site === this.#world.hiddenClone) {
+      this.#world.knownRisks.add('unnoticed-clone');
+      return null;
+    }
     const restored = `revision ${keyspace?.revision} from ${plan.entry.id}`;
     return `restores ${restored}, and not the cluster's keys at revision ${history.revision}`;
   }

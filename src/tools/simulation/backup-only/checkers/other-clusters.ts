@@ -52,7 +52,7 @@ export class OtherClustersChecker implements BackupChecker {
     const overlapMs = this.#overlapMs(victimName, ownName);
     if (theirs?.clusterId !== ours?.clusterId) return overlapMs > otherIdOverlapMs;
     if (!isNewest) return false;
-    if (overlapMs > cloneOverlapMs) return true;
+    if (overlapMs > cloneOverlapMs && this.#world.hiddenClone === null) return true;
     this.#world.knownRisks.add('unnoticed-clone');
     return false;
   }
