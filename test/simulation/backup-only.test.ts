@@ -59,6 +59,18 @@ test('another cluster at other endpoints prunes nothing of the original', async 
   await passing(faults, { keepMs: 20_000, snapshotEveryMs: 30_000, verifyIntervalMs: 20_000 });
 });
 
+test('without continuous backup, an idle clone can go unnoticed', async () => {
+  const settings = {
+    delayMs: null,
+    snapshotEveryMs: 30_000,
+    verifyIntervalMs: 20_000,
+    keepCount: 2,
+    keepMs: 20_000,
+  };
+  const { knownRisks } = await passing([fault('clone', 40, 130, 0.1)], settings);
+  expect(knownRisks).toEqual(['unnoticed-clone']);
+});
+
 test('a crash loop continues the lineage, and gets restore tests', async () => {
   const faults = [fault('crash-loop', 10, 150, 0)];
   expect((await passing(faults, { verifyIntervalMs: 40_000 })).lineages).toBe(1);

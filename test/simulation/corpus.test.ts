@@ -3,7 +3,7 @@ import { memoize } from '../../machines/memoize.ts';
 import { drawScenario } from '../../src/tools/simulation/draw.ts';
 import { failureLines } from '../../src/tools/simulation/report-failure.ts';
 import { runScenario, type ScenarioResult } from '../../src/tools/simulation/run-scenario.ts';
-import { readCorpus, readKnownFailures } from './corpus.ts';
+import { readCorpus } from './corpus.ts';
 import { coverageGaps } from './coverage-gaps.ts';
 
 // These tests share a file, so that each scenario runs once and V8 warms up once.
@@ -14,17 +14,12 @@ const coverageSeeds = [34, 42, 44, 45, 55, 57];
 const seeds = [...Array.from({ length: 30 }, (_, at) => at + 1), ...coverageSeeds].map(
   (seed) => [seed, drawScenario(seed)] as const,
 );
-const corpus = readCorpus().map(({ sentence, scenario }) => [sentence, scenario] as const);
+const corpus = readCorpus().map((one) => [one.sentence, one.scenario, one.knownRisk] as const);
 
-test.each(corpus)('never again: %s', async (_, scenario) => {
-  const { violations } = await resultOf(scenario);
+test.each(corpus)('never again: %s', async (_, scenario, knownRisk) => {
+  const { violations, knownRisks } = await resultOf(scenario);
   expect(violations).toEqual([]);
-});
-
-test.each(readKnownFailures())('still fails: $sentence', async ({ scenario, outcome, rules }) => {
-  const result = await resultOf(scenario);
-  const violated = [...new Set(result.violations.map(({ rule }) => rule))];
-  expect([result.outcome, violated], failureLines(result).join('\n')).toEqual([outcome, rules]);
+  if (knownRisk !== undefined) expect(knownRisks).toContain(knownRisk);
 });
 
 test.each(seeds)('seed %i holds', async (_, scenario) => {

@@ -91,17 +91,14 @@ const scenarioSchema: z.ZodType<Scenario, unknown> = z.object({
 });
 
 /** What once failed: the whole scenario, since a seed means another one when the draw changes. */
-const entrySchema = z.object({ sentence: z.string().endsWith('.'), scenario: scenarioSchema });
-
-/** What still fails, with the outcome of the run and the rules that it violates. */
-const knownFailureSchema = entrySchema.extend({
-  outcome: z.string(),
-  rules: z.array(z.string()).min(1),
+const entrySchema = z.object({
+  sentence: z.string().endsWith('.'),
+  /** The known risk that the run must name. */
+  knownRisk: z.string().exactOptional(),
+  scenario: scenarioSchema,
 });
 
-function readEntries<Entry>(name: string, schema: z.ZodType<Entry>): readonly Entry[] {
-  return z.array(schema).parse(JSON.parse(readFileSync(new URL(name, import.meta.url), 'utf8')));
+export function readCorpus() {
+  const text = readFileSync(new URL('./corpus.json', import.meta.url), 'utf8');
+  return z.array(entrySchema).parse(JSON.parse(text));
 }
-
-export const readCorpus = () => readEntries('./corpus.json', entrySchema);
-export const readKnownFailures = () => readEntries('./known-failures.json', knownFailureSchema);

@@ -15,6 +15,7 @@ import type { EtcdProcess } from './etcd/process.ts';
 import type { WorldEvent } from './events.ts';
 import type { GossipNetwork } from './gossip-network.ts';
 import type { EtcdImage } from './images/etcd-image.ts';
+import type { Links } from './links.ts';
 import type { ProcessTime } from './process-time.ts';
 import type { SeededRandom } from './seeded-random.ts';
 import type { SimulatedStore } from './store/simulated-store.ts';
@@ -23,6 +24,7 @@ import type { VirtualTime } from './virtual-time.ts';
 /** The parts of a world that its machines share. */
 export interface SharedWorld {
   readonly time: VirtualTime;
+  readonly links: Links;
   readonly network: GossipNetwork;
   readonly etcd: EtcdModel;
   /** The backup store of all machines, or null if none is configured. */

@@ -26,6 +26,7 @@ export function isOneHealthyCluster(world: World): boolean {
 
 /** S28: lets an operator follow the remedies in status, and checks that the cluster recovers. */
 export async function repair(world: World, onLogLine: (line: string) => void): Promise<Repair> {
+  if (world.isBeyondRemedy) return { isHealthy: false, log: [], violations: [] };
   const { time } = world;
   const violations = waitsWithoutRemedy(world);
   const operator = new Operator(world, onLogLine);

@@ -38,7 +38,7 @@ import { type ClusterSettings, World } from './world.ts';
  * - `healed`: the cluster became healthy without an operator
  * - `repaired`: it became healthy after an operator followed the remedies in status
  * - `nothing-left`: the same, but no disk was readable and no backup was usable
- * - `unhealthy`: it did not become healthy, which is a violation
+ * - `unhealthy`: it did not become healthy, which is a violation unless a known risk has no remedy
  */
 export type Outcome = 'healed' | 'repaired' | 'nothing-left' | 'unhealthy';
 
@@ -108,15 +108,15 @@ export async function runScenario(
   const isSettled = scenario.isShort && (await runUntilSettled(world, faultsEndMs));
   if (!isSettled) await liveness.runToEnd(world, durationMs);
   await scaler?.runToEnd();
-  hooks?.finish();
   for (const checker of [...safety, ...rollouts, liveness]) checker.finish?.(world);
+  if (!world.isBeyondRemedy) hooks?.finish();
   endTailAtViolation();
   const repaired = isOneHealthyCluster(world) ? null : await repair(world, note);
   if (repaired !== null) for (const checker of [...safety, leastLoss]) checker.finish?.(world);
   const found = () => [...checkers.violations, ...(repaired?.violations ?? [])];
   const stage = { world, seed, draft, client, trace, coverage, schedule, checkers, safety };
   const second =
-    scenario.second && found().length === 0
+    scenario.second && found().length === 0 && !world.isBeyondRemedy
       ? await runSecondDeployment(scenario.second, stage)
       : null;
   replay.finish({ time: world.time, machines: [...world.destroyed, ...world.machines] });

@@ -108,6 +108,13 @@ export class SimulatedMachine implements Machine {
     this.image = config.etcd.followsInstalled ? new EtcdImage(this) : null;
   }
 
+  reachesE2d({ address, e2dProcess }: SimulatedMachine): boolean {
+    const { links } = this.world;
+    const isConnected =
+      links.reaches(this.address, address) && links.reaches(address, this.address);
+    return isConnected && e2dProcess?.time.isRunning === true;
+  }
+
   /** The running e2d process, if any. */
   get e2dProcess(): SimulatedE2dProcess | null {
     return this.#process;

@@ -10,7 +10,7 @@ import { snapshotConfigOf as checkedSnapshotConfig } from '../../base/config/sna
 import { readValues } from '../../base/config/values.ts';
 import type { DriverEntry } from '../../cluster/shared/effects.ts';
 import { type CertificateFiles, trustEachOther } from './certificates/trust.ts';
-import { type EtcdDisk, hadLeader, lastIndex } from './etcd/disk.ts';
+import { type DataDir, type EtcdDisk, hadLeader, lastIndex } from './etcd/disk.ts';
 import type { AcknowledgedWrite, ConfigChangeEvent } from './etcd/events.ts';
 import { EtcdModel } from './etcd/model.ts';
 import type { WorldEvent } from './events.ts';
@@ -19,6 +19,7 @@ import type { KnownRisk } from './known-risks.ts';
 import { Links } from './links.ts';
 import type { SharedWorld } from './machine.ts';
 import type { Workload } from './repeated-writes.ts';
+import { RivalRecoveries } from './rival-recoveries.ts';
 import { SeededRandom } from './seeded-random.ts';
 import type { SimulatedE2dProcess } from './simulated-e2d-process.ts';
 import { type ProcessWatcher, SimulatedMachine } from './simulated-machine.ts';
@@ -57,8 +58,6 @@ export interface SnapshotSettings {
   readonly changes?: { readonly delayMs: number; readonly fullIntervalMs: number };
 }
 
-type DiskLossRisk = Extract<KnownRisk, 'majority-lost' | 'mount-hid-data'>;
-
 /** Observes a whole world. */
 export interface WorldWatcher extends ProcessWatcher {
   configChanged(event: ConfigChangeEvent): void;
@@ -79,8 +78,8 @@ export class World implements SharedWorld {
   readonly store: SimulatedStore | null;
   /** The known risks that a checker needed to explain a bad outcome. */
   readonly knownRisks = new Set<KnownRisk>();
-  /** Clusters that lost more disks than quorum tolerates, so acknowledged writes may be gone. */
-  readonly lostClusters = new Map<ClusterId, DiskLossRisk>();
+  /** Clusters that lost more disks than quorum tolerates, with the risk that explains it. */
+  readonly lostClusters = new Map<ClusterId, KnownRisk>();
   /** True if a known risk has left nodes in two clusters, and e2d cannot know that it is wrong. */
   isBeyondRemedy = false;
   readonly removals: ConfigChangeEvent[] = [];
@@ -93,6 +92,7 @@ export class World implements SharedWorld {
   readonly givenUp = new Set<string>();
   /** Clusters that an operator declared lost, and asked e2d to rebuild. */
   readonly replaced = new Set<ClusterId>();
+  readonly recoveries = new RivalRecoveries();
   /** The cluster sizes that an operator requested. */
   readonly requestedSizes = new Set<number>();
   /** The members that an operator asked to leave. */
@@ -216,6 +216,9 @@ export class World implements SharedWorld {
       this.givenUp.add(event.order.lineage);
       if (event.order.kind === 'rebuild') this.#recordReplaced(event.order.lineage, event.machine);
     }
+    const restored =
+      event.kind === 'installed' && this.machines.find(({ name }) => name === event.machine);
+    if (restored) this.recoveries.installed(restored);
     for (const watcher of this.#watchers) watcher.happened?.(event);
   }
 
@@ -227,10 +230,12 @@ export class World implements SharedWorld {
     const recorded = this.etcd.acknowledged.find(
       ({ key, value }) => key === clusterRecordKey && value?.includes(JSON.stringify(lineage)),
     );
-    const disk = this.machines.find(({ name }) => name === machineName)?.disk;
-    const onDisk = disk?.everything[0] ?? disk?.data;
+    const machine = this.machines.find(({ name }) => name === machineName);
+    const onDisk = machine?.disk.everything[0] ?? machine?.disk.data;
     const clusterId = (recorded ?? onDisk)?.clusterId;
-    if (clusterId !== undefined) this.replaced.add(clusterId);
+    if (clusterId === undefined) return;
+    this.replaced.add(clusterId);
+    if (machine) this.recoveries.ordered(clusterId, machine);
   }
 
   /** Records the known risk that explains a bad outcome. Returns false if there is none. */
@@ -239,10 +244,10 @@ export class World implements SharedWorld {
     return Boolean(risk);
   }
 
-  /** Tells whether a machine has the data of a member that was removed from a lost cluster. */
-  isStandbyOfLostCluster({ disk: { kept } }: SimulatedMachine): boolean {
-    if (kept === null || !this.lostClusters.has(kept.clusterId)) return false;
-    return this.removals.some((one) => one.memberId === kept.memberId && !this.isForgotten(one));
+  /** Tells whether this data is of a member that was removed before its cluster was lost. */
+  wasRemovedFromLostCluster(data: DataDir | null): boolean {
+    if (data === null || !this.lostClusters.has(data.clusterId)) return false;
+    return this.removals.some((one) => one.memberId === data.memberId && !this.isForgotten(one));
   }
 
   /** Returns our clusters that first ran after this one did. */
@@ -291,12 +296,13 @@ export class World implements SharedWorld {
    * Records the loss of a machine's disk, whether or not quorum survives it. An empty disk is not a
    * loss.
    */
-  recordDiskLoss(machine: SimulatedMachine, risk: DiskLossRisk = 'majority-lost'): void {
+  recordDiskLoss(machine: SimulatedMachine, risk: KnownRisk = 'majority-lost'): void {
     const { isEmpty, everything } = machine.disk;
     if (isEmpty && everything.length === 0) return;
     // An unmounted disk is lost like any other.
     for (const { clusterId } of everything) {
-      if (!this.canLoseDiskOf(machine)) this.lostClusters.set(clusterId, risk);
+      if (this.lostClusters.has(clusterId) || this.canLoseDiskOf(machine)) continue;
+      this.lostClusters.set(clusterId, risk);
     }
     machine.dataLost = true;
   }

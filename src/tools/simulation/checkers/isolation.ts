@@ -1,5 +1,6 @@
 import type { ClusterId } from '../../../../machines/facts.ts';
 import { areConnected, isEtcdRunning, votersOf } from '../health.ts';
+import type { KnownRisk } from '../known-risks.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
 import type { World } from '../world.ts';
 
@@ -11,8 +12,8 @@ const minIsolationMs = 5_000;
 
 /**
  * Finds clusters that an operator replaced with `e2d recover`, but that kept a quorum while they
- * could not learn of the replacement. Only then may two clusters serve (S15). It uses processes,
- * links, disks and the operator's requests, and nothing that e2d reports.
+ * could not learn of the replacement, and clusters from two recoveries that knew nothing of each
+ * other. Only then may two clusters serve (S15). It uses nothing that e2d reports.
  */
 export class IsolationTracker {
   /** The start of the current isolation of each replaced cluster. */
@@ -35,8 +36,10 @@ export class IsolationTracker {
     }
   }
 
-  wasIsolated(clusterId: ClusterId): boolean {
-    return this.#isolated.has(clusterId);
+  /** Returns the known risk that lets this cluster serve next to a later one, if any does. */
+  riskOf({ recoveries, clusterIds }: World, clusterId: ClusterId): KnownRisk | null {
+    if (this.#isolated.has(clusterId)) return 'old-majority-isolated';
+    return recoveries.hasRival(clusterId, clusterIds) ? 'recovered-twice' : null;
   }
 }
 

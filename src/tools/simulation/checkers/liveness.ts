@@ -68,6 +68,7 @@ export class LivenessChecker implements Checker {
       (machine) => !serving.includes(machine) || !reportsHealthy(machine),
     );
     this.stands = unhealthy.map(describeNode);
+    if (world.isBeyondRemedy) return;
     const isSplit = clustersOf(serving).length > 1;
     if (isSplit) this.#checkSplit(world, serving);
     const stuck = unhealthy.filter((one) => isUnresponsive(one) || blockerOf(one) === null);
@@ -84,10 +85,11 @@ export class LivenessChecker implements Checker {
    */
   #checkSplit(world: World, serving: readonly SimulatedMachine[]): void {
     const ids = world.clusterIds.filter((id) => clustersOf(serving).includes(id));
-    if (!ids.slice(0, -1).every((id) => this.#isolation.wasIsolated(id))) {
+    if (!ids.slice(0, -1).every((id) => world.accept(this.#isolation.riskOf(world, id)))) {
       this.#reportViolation(
         world,
         `clusters ${ids.join(', ')} are all serving, and no partition explains it`,
+        'S15',
       );
       return;
     }
@@ -101,8 +103,8 @@ export class LivenessChecker implements Checker {
     }
   }
 
-  #reportViolation({ time }: World, message: string): void {
-    this.violations.push({ rule: 'liveness', sentence: message, atMs: time.nowMs() });
+  #reportViolation({ time }: World, message: string, rule: Violation['rule'] = 'liveness'): void {
+    this.violations.push({ rule, sentence: message, atMs: time.nowMs() });
   }
 }
 
@@ -133,6 +135,7 @@ function hasPermanentFault(world: World): boolean {
   const { machines, clusterIds, store } = world;
   const isHarmed = (one: SimulatedMachine) =>
     one.dataLost ||
+    hasServingRival(world, one) ||
     one.disk.state === 'unreadable' ||
     !isExpected(world, one) ||
     needsCertificates(world, one);
@@ -160,11 +163,17 @@ function riskOfWaiting(world: World, { serving, unhealthy }: Nodes): KnownRisk |
   if (machines.some((one) => needsCertificates(world, one))) return 'missed-ca-rotation';
   if (expectedMachines(world).length < machines.length) return 'node-gone';
   if (clusterId === undefined || unhealthy.length === 0) return null;
-  if (unhealthy.some((one) => world.isStandbyOfLostCluster(one))) return 'standby-with-old-data';
+  if (unhealthy.some(({ disk }) => world.wasRemovedFromLostCluster(disk.kept)))
+    return 'standby-with-old-data';
+  if (unhealthy.some((one) => hasServingRival(world, one))) return 'recovered-twice';
   const removals = countedRemovals(world, clusterId);
   return unhealthy.every(({ config }) => removals >= config.maxRemovalsPerHour)
     ? 'removal-limit'
     : null;
+}
+
+function hasServingRival(world: World, { disk }: SimulatedMachine): boolean {
+  return world.recoveries.hasRival(disk.kept?.clusterId ?? '', servingClusters(world));
 }
 
 /** S14: learners do not count toward the limit, and a healthy voter leaves only on request. */

@@ -1,6 +1,7 @@
 import type { ClusterId } from '../../../../machines/facts.ts';
 import { restoredFrom } from '../etcd/restored-data.ts';
 import { votersOf } from '../health.ts';
+import type { SimulatedMachine } from '../simulated-machine.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 import { IsolationTracker } from './isolation.ts';
@@ -21,21 +22,29 @@ interface ClusterOrigin {
 export class SingleLineageChecker implements Checker {
   readonly violations: Violation[] = [];
   readonly #origins = new Map<ClusterId, ClusterOrigin>();
-  /** Clusters that started empty when no trace of an earlier cluster was left. */
+  /** Clusters that started empty when no trace of an earlier cluster was in reach. */
   readonly #freshStarts = new Set<ClusterId>();
+  /** Clusters that new machines created while the old members were down, and the old clusters. */
+  readonly #unaware = new Set<ClusterId>();
   readonly #isolation = new IsolationTracker();
 
   /** Must be called frequently, because a cluster's first data shows its origin. */
   check(world: World): void {
     this.#isolation.check(world);
-    for (const { disk } of world.machines) {
-      const { data } = disk;
+    for (const machine of world.machines) {
+      const { data } = machine.disk;
       if (data === null || data.log.length === 0 || this.#origins.has(data.clusterId)) continue;
       const parent = restoredFrom(data)?.keyspace.clusterId ?? null;
       this.#origins.set(data.clusterId, { parent });
       if (parent !== null || this.#origins.size === 1) continue;
       this.#checkEmpty(world, data.clusterId);
-      if (!hasTraceOfEarlierCluster(world, data.clusterId)) this.#freshStarts.add(data.clusterId);
+      const witnesses = world.machines.filter((one) => knowsOtherCluster(one, data.clusterId));
+      if (witnesses.length > 0) {
+        if (!looksLikeFirstStart(world, machine, witnesses)) continue;
+        world.accept('looks-like-first-start');
+        for (const id of this.#origins.keys()) this.#unaware.add(id);
+      }
+      this.#freshStarts.add(data.clusterId);
     }
   }
 
@@ -51,6 +60,9 @@ export class SingleLineageChecker implements Checker {
       this.violations.push({ rule: 'S7', sentence: message, atMs: time.nowMs() });
     }
     this.#checkNoOverlap(world);
+    const isLeft = (id: ClusterId) =>
+      world.machines.some(({ disk }) => disk.data?.clusterId === id);
+    if ([...this.#unaware].filter(isLeft).length > 1) world.isBeyondRemedy = true;
   }
 
   /** Checks S4: no cluster starts empty while the backup store has a snapshot of an earlier one. */
@@ -69,7 +81,9 @@ export class SingleLineageChecker implements Checker {
   #checkNoOverlap(world: World): void {
     const { acknowledged, replaced } = world;
     const mayContinue = new Set(
-      [...replaced].filter((id) => this.#isolation.wasIsolated(id) && !hasSteppedDown(world, id)),
+      world.clusterIds.filter(
+        (id) => this.#isolation.riskOf(world, id) && !hasSteppedDown(world, id),
+      ),
     );
     const superseded = new Set<ClusterId>();
     const returnedAtMs = new Map<ClusterId, number>();
@@ -79,8 +93,11 @@ export class SingleLineageChecker implements Checker {
       if (superseded.has(clusterId)) {
         const sinceMs = returnedAtMs.get(clusterId) ?? atMs;
         returnedAtMs.set(clusterId, sinceMs);
-        if (mayContinue.has(clusterId)) continue;
-        if (replaced.has(clusterId) && atMs - sinceMs <= stepDownMs) continue;
+        if (this.#unaware.has(clusterId) && this.#unaware.has(current ?? '')) continue;
+        const isSteppingDown = replaced.has(clusterId) && atMs - sinceMs <= stepDownMs;
+        if (mayContinue.has(clusterId) && world.accept(this.#isolation.riskOf(world, clusterId)))
+          continue;
+        if (isSteppingDown && world.accept('old-majority-returned')) continue;
         const successor = `its successor ${current}`;
         const message = `cluster ${clusterId} acknowledges writes alongside ${successor}`;
         this.violations.push({ rule: 'S7', sentence: message, atMs });
@@ -99,10 +116,24 @@ function hasSteppedDown(world: World, clusterId: ClusterId): boolean {
   return remaining.length < quorum && !world.lostClusters.has(clusterId);
 }
 
-/** Tells whether any machine knows of an earlier cluster, by its data or by its identity. */
-function hasTraceOfEarlierCluster({ machines }: World, clusterId: ClusterId): boolean {
-  return machines.some(({ disk, identity }) => {
-    const known = [disk.data, ...disk.everything, identity].map((one) => one?.clusterId);
-    return known.some((one) => typeof one === 'string' && one !== clusterId);
-  });
+/** Tells whether a machine knows of another cluster, by its data or by its identity. */
+function knowsOtherCluster({ disk, identity }: SimulatedMachine, clusterId: ClusterId): boolean {
+  const known = [disk.data, ...disk.everything, identity].map((one) => one?.clusterId);
+  return known.some((one) => typeof one === 'string' && one !== clusterId);
+}
+
+/** Tells whether a full set of new machines had no way to learn what the `witnesses` know. */
+function looksLikeFirstStart(
+  world: World,
+  founder: SimulatedMachine,
+  witnesses: readonly SimulatedMachine[],
+): boolean {
+  const { requiredSize, clusterExists } = founder.config;
+  const newMachines = world.machines.filter((one) => !witnesses.includes(one));
+  return (
+    world.store === null &&
+    !clusterExists &&
+    newMachines.length >= requiredSize &&
+    !newMachines.some((one) => witnesses.some((witness) => one.reachesE2d(witness)))
+  );
 }

@@ -134,7 +134,7 @@ export class RestoreChecker implements Checker {
     if (replaces !== undefined && this.#world().givenUp.has(replaces)) return;
     for (const holder of this.#world().machines) {
       if (!this.#holdsOldData(holder, plan)) continue;
-      if (this.#world().isStandbyOfLostCluster(holder)) {
+      if (this.#world().wasRemovedFromLostCluster(holder.disk.kept)) {
         this.#world().accept('standby-with-old-data');
         continue;
       }

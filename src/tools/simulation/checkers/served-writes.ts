@@ -2,6 +2,8 @@ import { clusterRecordKey } from '../../../adapters/etcd/e2d-keys/keys.ts';
 import type { DataDir } from '../etcd/disk.ts';
 import { replayLog } from '../etcd/durability.ts';
 import { writeName, writesIn } from '../etcd/writes.ts';
+import { servingClusters } from '../health.ts';
+import type { KnownRisk } from '../known-risks.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 import { lastWrittenLineage } from './deleted-keys.ts';
@@ -17,11 +19,15 @@ export class ServedWritesChecker implements Checker {
   finish(world: World): void {
     const served = servedWrites(world);
     if (served === null) return;
-    const kept = writesOnDisks(world);
-    const missing = world.acknowledged.filter(({ key, value }) => {
-      const name = value === null ? null : writeName(key, value);
-      return name !== null && kept.has(name) && !served.has(name);
-    });
+    const missingOn = (dataDirs: readonly DataDir[]) => {
+      const kept = new Set(dataDirs.flatMap(({ log }) => [...writesIn(log)]));
+      return world.acknowledged.filter(({ key, value }) => {
+        const name = value === null ? null : writeName(key, value);
+        return name !== null && kept.has(name) && !served.has(name);
+      });
+    };
+    const unserved = remainingData(world).filter((data) => missingOn([data]).length > 0);
+    const missing = missingOn(unserved.filter((data) => !world.accept(riskOf(world, data))));
     const [first] = missing;
     if (first === undefined) return;
     const message =
@@ -29,6 +35,14 @@ export class ServedWritesChecker implements Checker {
       `starting with ${first.key} at revision ${first.revision}`;
     this.violations.push({ rule: 'S2', sentence: message, atMs: world.time.nowMs() });
   }
+}
+
+/** Returns the known risk that leaves this data for an operator to decide about, if one does. */
+function riskOf(world: World, data: DataDir): KnownRisk | null {
+  const serving = servingClusters(world);
+  if (serving.includes(data.clusterId)) return null;
+  if (world.recoveries.hasRival(data.clusterId, serving)) return 'recovered-twice';
+  return world.wasRemovedFromLostCluster(data) ? 'standby-with-old-data' : null;
 }
 
 /** Returns the writes of all serving clusters, or null if none serves. */
@@ -42,10 +56,10 @@ function servedWrites({ etcd, clusterIds }: World): ReadonlySet<string> | null {
 }
 
 /**
- * Returns the writes on all remaining disks. Excludes lineages that an operator discarded by name
+ * Returns the data on all remaining disks. Excludes lineages that an operator discarded by name
  * and that another cluster has replaced.
  */
-function writesOnDisks(world: World): ReadonlySet<string> {
+function remainingData(world: World): readonly DataDir[] {
   const { machines, givenUp, replaced } = world;
   // Until a cluster has written its record, its data names no lineage, or that of its snapshot.
   const recorded = new Set(
@@ -53,12 +67,11 @@ function writesOnDisks(world: World): ReadonlySet<string> {
   );
   const isGivenUp = (data: DataDir) =>
     givenUp.has(lineageOf(data)) || (replaced.has(data.clusterId) && !recorded.has(data.clusterId));
-  const dataDirs = machines
+  return machines
     .filter(({ isGone }) => !isGone)
     .flatMap(({ disk }) => [disk.kept, ...disk.aside.map(({ data }) => data)])
     .filter((data) => data !== null)
     .filter((data) => !(isGivenUp(data) && world.hasSuccessor(data.clusterId)));
-  return new Set(dataDirs.flatMap(({ log }) => [...writesIn(log)]));
 }
 
 export function lineageOf(data: DataDir): string {

@@ -33,7 +33,12 @@ export class SplitChecker implements Checker {
     const clusters = servingClusters(world);
     if (clusters.length > 1) for (const id of clusters) this.sides.add(id);
     if (atMs < this.#calmAtMs + splitNoticeMs || this.violations.length > 0) return;
-    for (const sentence of this.#problems(servingMachines(world))) {
+    const serving = servingMachines(world);
+    if (!serving.some(isReady)) {
+      const sentence = 'old volumes have returned, and no node is ready';
+      this.violations.push({ rule: 'liveness', sentence, atMs });
+    }
+    for (const sentence of this.#problems(serving)) {
       this.violations.push({ rule: 'S33', sentence, atMs });
     }
   }
@@ -41,7 +46,6 @@ export class SplitChecker implements Checker {
   *#problems(serving: readonly SimulatedMachine[]): Generator<string> {
     const ready = serving.filter(isReady);
     const readyClusters = new Set(ready.map(clusterOf));
-    if (readyClusters.size === 0) yield 'old volumes have returned, and no node is ready';
     if (readyClusters.size > 1) yield `${namesOf(ready)} are all ready, but in different clusters`;
     for (const id of this.sides) {
       const nodes = serving.filter((one) => clusterOf(one) === id);

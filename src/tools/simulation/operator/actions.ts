@@ -53,7 +53,7 @@ export function moveDataAside(world: World, nodes: readonly Node[]): Promise<voi
 
 /** Moves a node's data aside, and records for the checkers that the operator discarded it. */
 export function discardData(world: World, { machine, report }: Node, reason: string): void {
-  world.recordDiskLoss(machine);
+  world.recordDiskLoss(machine, 'confirmed-loss');
   if (report.cluster.lineage !== null) world.givenUp.add(report.cluster.lineage);
   machine.disk.moveAside(reason);
 }

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { AcknowledgedWrites } from '../../../../../src/tools/simulation/checkers/acknowledged-writes.ts';
 import type { EtcdDisk } from '../../../../../src/tools/simulation/etcd/disk.ts';
+import { judge } from '../../../../../src/tools/simulation/verdict.ts';
 import type { World } from '../../../../../src/tools/simulation/world.ts';
 import { backedUpWorld } from './restored-world.ts';
 import { clientOf, loseAllDisks, machineAt, resultOf, settledWorld } from './run-world.ts';
@@ -32,7 +33,9 @@ test('accepts a run that lost nothing, including an overwritten key', async () =
   expect(world.etcd.acknowledged.map(({ key }) => key)).toEqual(
     expect.arrayContaining(['a', 'a', 'b']),
   );
-  expect(violationsIn(world)).toEqual([]);
+  // A risk is named only if a write was really lost.
+  for (const id of world.clusterIds) world.lostClusters.set(id, 'majority-lost');
+  expect([violationsIn(world), [...world.knownRisks]]).toEqual([[], []]);
 });
 
 test('reports a write that is gone from every disk', async () => {
@@ -66,7 +69,7 @@ test('guarantees nothing once more disks were lost than quorum tolerates', async
     machine.disk.wipe();
   }
   expect(world.lostClusters.size).toBe(1);
-  expect(violationsIn(world)).toEqual([]);
+  expect([violationsIn(world), [...world.knownRisks]]).toEqual([[], ['majority-lost']]);
 });
 
 test('one lost disk of three excuses nothing, even if it is lost again while empty', async () => {
@@ -119,6 +122,7 @@ describe('after a restore', () => {
     });
     client.close();
     expect(violationsOf(new AcknowledgedWrites(), world)).toEqual([]);
+    expect([...world.knownRisks]).toEqual(['confirmed-loss']);
   });
 
   test('writes before the snapshot must never be missing', async () => {
@@ -134,5 +138,9 @@ describe('after a restore', () => {
     expect(violationsOf(checker, world)).toEqual([
       expect.stringMatching(/^S1 \d+ acknowledged writes are lost/),
     ]);
+    expect(judge(checker.violations, world.knownRisks)).toMatchObject({
+      verdict: 'unsafe',
+      knownRisks: ['majority-lost'],
+    });
   });
 });

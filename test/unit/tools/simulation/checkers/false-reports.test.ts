@@ -79,9 +79,7 @@ async function split() {
 
 const splitBrain = [
   expect.stringMatching(/^S7 cluster \w+ acknowledges writes alongside /),
-  expect.stringMatching(
-    /^liveness clusters \w+, \w+ are all serving, and no partition explains it/,
-  ),
+  expect.stringMatching(/^S15 clusters \w+, \w+ are all serving, and no partition explains it/),
 ];
 
 describe('two serving clusters', () => {
@@ -102,6 +100,7 @@ describe('two serving clusters', () => {
     const { world, verdict } = await split();
     expect(isClusterHealthy(world)).toBe(false);
     expect(verdict()).toEqual([]);
+    expect([...world.knownRisks]).toEqual(['old-majority-isolated']);
   });
 
   test('are reported after isolation if no node asks an operator', async () => {
@@ -143,10 +142,10 @@ describe('although every chart claims to be healthy and `contested`', () => {
       claimContested(world);
       const verdict = livenessOf(world);
       vi.restoreAllMocks();
-      return verdict;
+      return [...verdict, ...world.knownRisks];
     };
     expect(await verdictWith(3)).toEqual([expect.stringMatching(/a node has not rejoined/)]);
-    expect(await verdictWith(0)).toEqual([]);
+    expect(await verdictWith(0)).toEqual(['removal-limit']);
   });
 
   test('an intact backup that is not restored is reported', async () => {

@@ -262,5 +262,19 @@ describe('changes that the model itself would refuse', () => {
     ]);
     // The same disk is lost twice.
     expect(violationsFor(event(), soon)).toEqual([]);
+    expect([...world.knownRisks]).toEqual(['repeated-disk-loss']);
+  });
+
+  test('accepts a removal without quorum only just after another voter has failed', () => {
+    const checker = new MembershipChecker(defaultSettings, () => world);
+    const resume = machineAt(world, 2).pauseEtcd();
+    checker.check(world);
+    resume();
+    const { leaderId, atMs } = event();
+    checker.configChanged(event({ healthyBefore: [leaderId], atMs: atMs + 500 }));
+    expect(violationsOf(checker)).toEqual([]);
+    expect(world.knownRisks).toContain('voter-failed-during-removal');
+    checker.configChanged(event({ healthyBefore: [leaderId], atMs: atMs + 3_000 }));
+    expect(checker.violations).toMatchObject([{ rule: 'S11' }, { rule: 'S11' }]);
   });
 });

@@ -1,8 +1,11 @@
 import { expect, test } from 'vitest';
 import { UnrelatedClusterChecker } from '../../../../../src/tools/simulation/checkers/unrelated-cluster.ts';
-import { startUnrelatedEtcd } from '../../../../../src/tools/simulation/neighbour.ts';
+import {
+  startNeighbourNode,
+  startUnrelatedEtcd,
+} from '../../../../../src/tools/simulation/neighbour.ts';
 import type { World } from '../../../../../src/tools/simulation/world.ts';
-import { machineAt, resultOf, settledWorld } from './run-world.ts';
+import { emptyWorld, machineAt, resultOf, settledWorld } from './run-world.ts';
 
 const clientUrl = 'http://10.0.8.1:2379';
 
@@ -46,3 +49,22 @@ test('reports a node that considers itself a member of a foreign cluster', async
     expect.stringMatching(/^S22 n2 considers itself a member/),
   ]);
 });
+
+test.each([
+  [5, 0, ['joined-unrelated-cluster']],
+  [1, 1, []],
+])(
+  'a new node with -n %i is judged for writing to a neighbour of size 5',
+  async (size, count, risks) => {
+    const run = emptyWorld();
+    const { world } = run;
+    startNeighbourNode(world, { requiredSize: 5, stays: true });
+    machineAt(world, 0).wrongSize = size;
+    await run.pass(5_000);
+    await resultOf(
+      run,
+      world.etcd.endpoint('10.0.0.1', clientUrl).put('/_e2d/membership/lock', '1'),
+    );
+    expect([violationsIn(world).length, [...world.knownRisks]]).toEqual([count, risks]);
+  },
+);
