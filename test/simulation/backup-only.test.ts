@@ -67,8 +67,9 @@ test('without continuous backup, an idle clone can go unnoticed', async () => {
     keepCount: 2,
     keepMs: 20_000,
   };
-  const { knownRisks } = await passing([fault('clone', 40, 130, 0.1)], settings);
-  expect(knownRisks).toEqual(['unnoticed-clone']);
+  const faults = [fault('clone', 40, 130, 0.1)];
+  const result = await runBackupScenario({ seed: 1, backup: { ...usual, ...settings }, faults });
+  expect([result.violations, result.knownRisks]).toEqual([[], ['unnoticed-clone']]);
 });
 
 test('a crash loop continues the lineage, and gets restore tests', async () => {

@@ -111,8 +111,7 @@ export class MembershipChecker implements Checker {
   }
 
   #checkRemoval(event: ConfigChangeEvent): void {
-    const { votersBefore, learnersBefore, memberId } = event;
-    if (learnersBefore.length > 0)
+    if (event.learnersBefore.length > 0)
       this.#reportViolation('S14', event, 'it was removed while a learner was joining');
     if (this.#isRequested(event)) {
       this.#checkRequestedRemoval(event);
