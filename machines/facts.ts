@@ -110,6 +110,8 @@ export interface Peer {
   readonly memberMarks?: readonly string[];
   /** Present while the snapshots that it is responsible for keep failing. */
   readonly snapshotsFail?: true;
+  /** Present while it makes progress with a long snapshot. */
+  readonly uploadsSnapshot?: true;
   /** Its certificates are about to expire or are unusable, and an operator must act. */
   readonly certificatesEnd?: true;
   /** Its certificates make new TLS connections fail. */

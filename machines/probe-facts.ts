@@ -21,6 +21,8 @@ export interface OwnProbe {
   readonly wrongPassword?: string;
   /** No new snapshot has reached the backup store for a long time, although there were writes. */
   readonly snapshotsAreMissed?: true;
+  /** This node is making progress with a long snapshot. */
+  readonly uploadsSnapshot?: true;
   /** The backup store shows that a restore test should already have run. */
   readonly restoreTestIsLate?: true;
   /** This node's latest snapshot, if a successful listing of the backup store lacks it. */

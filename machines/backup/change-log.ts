@@ -80,12 +80,25 @@ export function changeLogEndsSoon(context: BackupView): boolean {
   );
 }
 
+/**
+ * This node is opening a recent change log, as after each takeover. Every call in that has a
+ * deadline, so it soon reports whether the log works.
+ */
+export function changeLogIsStarting(context: BackupView & NodeView): boolean {
+  const { settings, backup, changes } = context;
+  const { awaitsChangeLog, fullIntervalMs = 0 } = settings.snapshots ?? {};
+  if (!awaitsChangeLog || changes?.followed?.snapshotId === backup.last?.id) return false;
+  const isOpen = changeLogIsEnabled(context) && whyChangeLogEnded(context) === null;
+  return isOpen && lastSnapshotAgeMs(context) < fullIntervalMs;
+}
+
 /** The change log is complete enough that no new full snapshot is needed yet. */
 export function changeLogIsSufficient(context: BackupView): boolean {
   const { settings, backup, changes, observedAtMs } = context;
   const { last } = backup;
   const { followed, fault } = changes ?? {};
-  if (last === null || followed?.snapshotId !== last.id || followed.isStuck) return false;
+  if (last === null || followed?.snapshotId !== last.id) return false;
+  if (followed.isStuck && !followed.isBriefOutage) return false;
   if (whyChangeLogEnded(context) !== null) return false;
   // An unreachable backup store would reject a snapshot too. Other errors may affect only the
   // change log.

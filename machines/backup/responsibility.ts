@@ -3,6 +3,7 @@ import type { ClusterView } from '../context.ts';
 import type { Peer } from '../facts.ts';
 import { isResponsibleNode, isSettled, ownStatus } from '../local-member/status.ts';
 import { isNodeOfMember, runsWithQuorum, votersOf } from '../quorum.ts';
+import { changeLogIsEnabled } from './change-log.ts';
 
 /**
  * The managing node takes the snapshots once it is a voter with a recorded identity (`isSettled`).
@@ -24,11 +25,30 @@ export function snapshotsAreOurs(context: ClusterView): boolean {
  * The leader's node reports no failure, but its snapshots do not arrive. It may be writing to a
  * directory that is not shared, or the backup store may be very slow.
  */
-function leaderSnapshotsAreMissing(peer: Peer, { probe, observation }: ClusterView): boolean {
-  if (!probe?.snapshotsAreMissed || !('leaderId' in probe.status)) return false;
+function leaderSnapshotsAreMissing(peer: Peer, context: ClusterView): boolean {
+  return context.probe?.snapshotsAreMissed === true && isNodeOfLeader(peer, context);
+}
+
+function isNodeOfLeader(peer: Peer, { probe, observation }: ClusterView): boolean {
+  if (!probe || !('leaderId' in probe.status)) return false;
   const { leaderId } = probe.status;
   const leader = observation?.members.find(({ id }) => id === leaderId);
   return leader !== undefined && isNodeOfMember(peer, leader);
+}
+
+/**
+ * Another node is making progress with a snapshot, and a second one would only add load. A node
+ * that has yet to look for a change log waits only for the leader's, which then writes it (S30).
+ */
+export function awaitsPeerSnapshot(context: ClusterView<'backup'>): boolean {
+  const { peers, identity, backup } = context;
+  return peers.some((peer) => {
+    if (!peer.uploadsSnapshot || peer.snapshotsFail) return false;
+    // Gossip often suspects a busy node for a moment.
+    const isPresent = peer.liveness === 'alive' || peer.liveness === 'suspect';
+    if (!isPresent || peer.lineage !== identity.lineage) return false;
+    return backup.last !== null || !changeLogIsEnabled(context) || isNodeOfLeader(peer, context);
+  });
 }
 
 export function snapshotsAreNotOurs(context: ClusterView): boolean {

@@ -120,6 +120,8 @@ export interface FollowedChanges {
   readonly waits: boolean;
   /** True while changes cannot be read or buffered, which may be temporary. */
   readonly isStuck?: true;
+  /** It is stuck only because etcd has not answered for a short time, and can still catch up. */
+  readonly isBriefOutage?: true;
   /** Why this snapshot's change log cannot continue, as a clause. Absent while it can. */
   readonly ended?: string;
   /** Set if it ended because segments were lost: the last revision that it can still restore. */

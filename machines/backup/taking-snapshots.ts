@@ -5,6 +5,7 @@ import { backoffMs } from '../runtime/backoff.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import {
   changeLogIsEnabled,
+  changeLogIsStarting,
   changeLogIsSufficient,
   recentReplacements,
   replacementReason,
@@ -12,6 +13,7 @@ import {
 } from './change-log.ts';
 import type { BackupContext, BackupUpdate } from './context.ts';
 import { noBackup, type SnapshotFacts } from './facts.ts';
+import { awaitsPeerSnapshot } from './responsibility.ts';
 import { restoreTimeNeedsSnapshot } from './restore-time.ts';
 import type { FollowedChanges, PruneResult, TakenSnapshot } from './snapshot-facts.ts';
 import { snapshotRequest } from './snapshot-inputs.ts';
@@ -24,6 +26,7 @@ import { snapshotRequest } from './snapshot-inputs.ts';
  */
 export function snapshotIsDue(context: BackupContext): boolean {
   const { last } = context.backup;
+  if (awaitsPeerSnapshot(context)) return false;
   if (last === null) return true;
   if (context.settings.snapshots?.isScheduled) {
     if ((context.probe?.scheduledAtMs ?? 0) > last.atMs) return true;
@@ -31,7 +34,7 @@ export function snapshotIsDue(context: BackupContext): boolean {
     const ageMs = (context.observedAtMs ?? 0) - last.atMs;
     if (!changeLogIsEnabled(context) || ageMs < minUnscheduledGapMs) return false;
   }
-  if (changeLogIsSufficient(context)) return false;
+  if (changeLogIsSufficient(context) || changeLogIsStarting(context)) return false;
   const now = ownStatus(context);
   if (now && now.revision !== last.revision) return true;
   if (now && now.raftAppliedIndex !== (last.raftIndex ?? now.raftAppliedIndex)) return true;
@@ -89,6 +92,7 @@ export function logIsSuperseded(_: BackupContext, { isSuperseded }: FollowedChan
 }
 
 const firstSnapshotMs = 250;
+const peerCheckMs = 2_000;
 const scheduleCheckMs = 10_000;
 const urgentRetryMs = 20_000;
 const longestRetryMs = 300_000;
@@ -99,6 +103,7 @@ const longestRetryMs = 300_000;
  */
 export function snapshotPauseMs(context: BackupContext): number {
   const { settings, backup, observedAtMs } = context;
+  if (awaitsPeerSnapshot(context)) return peerCheckMs;
   if (backup.last === null) return firstSnapshotMs;
   if (settings.snapshots?.isScheduled) return scheduleCheckMs;
   const intervalMs = settings.snapshots?.intervalMs ?? longestRetryMs;

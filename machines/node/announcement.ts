@@ -61,6 +61,7 @@ export function announcementOf(snapshot: Announced): Announcement {
     log: logFor(context).log,
     memberMarks: memberMarks.length === 0 ? undefined : memberMarks,
     snapshotsFail: flag(snapshotsFail(context)),
+    uploadsSnapshot: flag(uploadsSnapshot(snapshot)),
     certificatesEnd: flag(context.certificates.reading?.needsCare),
     certificatesFail: flag(context.certificates.reading?.isUnusable),
     etcdCrashLoops: flag(isInCrashLoop(context)),
@@ -202,6 +203,12 @@ function unreachableFrom({ observation }: NodeContext): readonly MemberId[] {
 function isInCrashLoop({ crashes, observedAtMs }: NodeContext): boolean {
   const nowMs = observedAtMs ?? crashes?.atMs.at(-1) ?? 0;
   return recentCrashes(crashes, nowMs).length >= crashLoopCount;
+}
+
+/** The last probe may be older than the end of the upload (S24). */
+function uploadsSnapshot(snapshot: Announced): boolean {
+  if (!snapshot.context.probe?.uploadsSnapshot) return false;
+  return snapshot.matches({ active: { running: { backup: 'taking' } } });
 }
 
 /** Only repeated failures count, because a single one may be transient. */

@@ -81,6 +81,8 @@ export interface SnapshotSettings {
   readonly intervalMs: number;
   /** The time within which changes should be uploaded. Absent if continuous backup is off. */
   readonly backupDelayMs?: number;
+  /** A change log that is starting needs no snapshot. Absent in older event logs. */
+  readonly awaitsChangeLog?: true;
   /** The interval between full snapshots during continuous backup. */
   readonly fullIntervalMs?: number;
   /** A snapshot is taken early if a restore would take longer. Absent if there is no target. */

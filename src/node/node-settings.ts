@@ -65,6 +65,7 @@ export function snapshotSettingsOf(snapshots: SnapshotConfig): SnapshotSettings 
     ...chartFields('snapshots', snapshots),
     ...(snapshots.backupDelayMs !== null && {
       backupDelayMs: snapshots.backupDelayMs,
+      awaitsChangeLog: true,
       ...withoutNulls(chartFields('continuous', snapshots)),
     }),
     ...(snapshots.controlStore ? { controlStore: true } : {}),

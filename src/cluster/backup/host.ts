@@ -27,6 +27,8 @@ import type { LocalRuns } from './digests/local-runs.ts';
 export interface SnapshotManager {
   /** Returns true if no new snapshot of the running cluster has been stored for too long. */
   areMissed(): boolean;
+  /** Tells whether this node is making progress with a long snapshot. */
+  isUploading(): boolean;
   /** Tells whether a process that had kept running would have run a restore test by now. */
   restoreTestIsLate(): boolean;
   /** Returns this node's latest snapshot if a listing has shown that it is gone, or null. */
@@ -107,6 +109,7 @@ export interface ReadOnlySnapshotHost {
   readonly snapshots: Pick<
     SnapshotManager,
     | 'areMissed'
+    | 'isUploading'
     | 'restoreTestIsLate'
     | 'missingSnapshotId'
     | 'aliveRecordsDue'

@@ -175,6 +175,10 @@ export class StoreManager implements SnapshotManager {
     return this.#schedule?.latestMs() ?? null;
   }
 
+  isUploading(): boolean {
+    return this.#progress.isAdvancing;
+  }
+
   /** Tells whether new backups have stopped arriving although the cluster has new writes. */
   areMissed(): boolean {
     return this.#watch.isStalled;

@@ -86,6 +86,7 @@ function hostFacts(
   return {
     ...(freeBytes === null ? {} : { diskFreeBytes: roundFreeBytes(freeBytes) }),
     ...(resources.host.snapshots?.areMissed() ? { snapshotsAreMissed: true } : {}),
+    ...(resources.host.snapshots?.isUploading() ? { uploadsSnapshot: true } : {}),
     ...(resources.host.snapshots?.restoreTestIsLate() ? { restoreTestIsLate: true } : {}),
     ...(scheduledAtMs === null ? {} : { scheduledAtMs }),
     ...(aliveRecordsDue && { aliveRecordsDue }),

@@ -49,6 +49,7 @@ const flagFields = [
   'forbidsLearners',
   'certificatesFail',
   'awaitsAuth',
+  'uploadsSnapshot',
 ] as const;
 const stages = ['acknowledged', 'committed', 'launched'] as const;
 

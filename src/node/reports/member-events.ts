@@ -1,10 +1,12 @@
 import { runThere } from '../../../machines/advice/wording.ts';
 import type { NodeContext } from '../../../machines/context.ts';
+import { receivingMs } from '../../../machines/database-time.ts';
 import type { MemberId } from '../../../machines/facts.ts';
 import {
   isNodeOfReportedMember,
   membersWithoutE2d,
 } from '../../../machines/membership/members-without-e2d.ts';
+import { restartsUnderWay } from '../../../machines/rolling-restart/progress.ts';
 import type { MemberReport } from '../../../machines/status-report.ts';
 import { say } from '../../base/errors/say.ts';
 import { memberReports, namesOf } from '../../cluster/membership/member-reports.ts';
@@ -16,6 +18,8 @@ type Step = Pick<DriverEntry, 'atMs' | 'snapshot'>;
 
 /** A restart of etcd or e2d is shorter than this, and is not reported. */
 const reportAfterMs = 10_000;
+/** A requested restart gets this long, plus the time to receive the leader's database. */
+const plannedRestartMs = 60_000;
 
 /**
  * The problems of another member where only one of etcd and e2d works. The key names the one that
@@ -74,15 +78,22 @@ export function memberEvents(): (step: Step) => readonly LogEvent[] {
           ];
         }
         const problem = before?.kind === kind ? before : { kind, sinceMs: atMs, isReported: false };
-        const isDue = !problem.isReported && atMs - problem.sinceMs >= reportAfterMs;
-        known.set(member.id, { ...problem, isReported: problem.isReported || isDue });
+        const current = found === 'etcd' ? found : kind;
+        const delayMs = current === 'etcd' ? etcdDelayMs(name, snapshot.context) : reportAfterMs;
+        const isDue = !problem.isReported && atMs - problem.sinceMs >= delayMs;
+        known.set(member.id, isDue ? { ...problem, kind: current, isReported: true } : problem);
         if (!isDue) return [];
         return [
-          { level: 'warn', news: 'member.half', sentence: problemMessages[kind].begins(name) },
+          { level: 'warn', news: 'member.half', sentence: problemMessages[current].begins(name) },
         ];
       },
     );
   };
+}
+
+function etcdDelayMs(name: string, context: NodeContext): number {
+  if (!restartsUnderWay(context)?.left.includes(name)) return reportAfterMs;
+  return plannedRestartMs + receivingMs(context.probe?.databaseBytes ?? 0);
 }
 
 interface ClassifiedMember {

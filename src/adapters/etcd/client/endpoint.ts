@@ -235,6 +235,8 @@ export interface EtcdEndpoint {
   transfers(options?: CallOptions): Promise<number>;
   /** Returns true if the member has installed a snapshot from the leader since it started. */
   wasSentDatabase(options?: CallOptions): Promise<boolean>;
+  /** Also true while a defragmentation waits for a snapshot stream to end. */
+  isDefragmenting(options?: CallOptions): Promise<boolean>;
   /** Compacts the history before a revision on all members. Resolves when this member is done. */
   compact(revision: number, options?: CallOptions): Promise<void>;
   /**

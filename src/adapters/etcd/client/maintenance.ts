@@ -97,6 +97,10 @@ export function parseHasReceivedSnapshot(text: string): boolean {
   return names.some((name) => sumOf(text, { name, label: '' }) > 0);
 }
 
+export function parseIsDefragmenting(text: string): boolean {
+  return sampleOf(text, 'etcd_disk_defrag_inflight') > 0;
+}
+
 /** Sums the samples of a metric that have the label. Returns 0 if there are none. */
 function sumOf(
   text: string,

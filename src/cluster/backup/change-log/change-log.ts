@@ -1,5 +1,5 @@
 import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
-import { CompactedError } from '../../../adapters/etcd/client/etcd-error.ts';
+import { CompactedError, EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import type { Clock } from '../../../base/clock/clock.ts';
 import { deadline, linkedTo } from '../../../base/clock/deadline.ts';
 import { pause } from '../../../base/clock/pause.ts';
@@ -23,6 +23,8 @@ import type { RecordQueue } from './record-queue.ts';
 import { watchChangeLog } from './watch-change-log.ts';
 
 const retryMs = 2_000;
+/** A busy etcd gets this long to answer again before snapshots stand in for the change log. */
+const briefOutageMs = 30_000;
 const lastComparisonMs = 20_000;
 
 export interface ChangeLogDeps {
@@ -64,6 +66,7 @@ export class ChangeLog {
   #session: LogSession | null = null;
   /** The last revision before a gap that a listing has shown. */
   #gapAfter: number | null = null;
+  #stuckSinceMs = 0;
 
   constructor(deps: ChangeLogDeps) {
     this.#deps = deps;
@@ -166,11 +169,19 @@ export class ChangeLog {
         await this.#recordGap(error, signal);
         const ended = changeLogEndReason(error);
         if (ended !== null) return this.#update({ ended, ...this.#restoreLimitOf(error) });
-        this.#update({ isStuck: true });
+        this.#noteStuck(error);
         onProblem(`Continuous backup is interrupted and will be retried: ${textOf(error)}`);
         await pause(retryMs, clock, signal);
       }
     }
+  }
+
+  #noteStuck(error: unknown): void {
+    const nowMs = this.#deps.clock.nowMs();
+    if (!this.state?.isStuck) this.#stuckSinceMs = nowMs;
+    const isOutage = error instanceof EtcdError && ['deadline', 'unavailable'].includes(error.code);
+    const isBriefOutage = isOutage && nowMs - this.#stuckSinceMs < briefOutageMs;
+    this.#update({ isStuck: true, ...(isBriefOutage && { isBriefOutage }) });
   }
 
   #restoreLimitOf(error: unknown): Pick<LogState, 'restorableUpTo'> {
@@ -230,7 +241,12 @@ export class ChangeLog {
   }
 
   #update(patch: Partial<LogState>): void {
-    const { isStuck: _, verifiedRevision: __, ...previous } = this.state ?? { revision: 0 };
+    const {
+      isStuck: _,
+      isBriefOutage: __,
+      verifiedRevision: ___,
+      ...previous
+    } = this.state ?? { revision: 0 };
     // S35: a restore knows of a comparison only once its record is in the backup store.
     const isUnrecorded = this.#deps.records.awaitVerified(this.snapshotId, () =>
       this.#update(patch),

@@ -12,9 +12,17 @@ export function snapshotSourceOf(endpoint: EtcdEndpoint): SnapshotSource {
       (await endpoint.memberList({ ...bounds, linearizable: false })).members,
     stream: (bounds) => endpoint.snapshot(bounds),
     isSilent: (bounds) =>
-      endpoint.serializableRead({ ...bounds, timeoutMs: readTimeoutMs }).then(
-        () => false,
-        (error) => error instanceof EtcdError && error.code === 'deadline',
-      ),
+      endpoint
+        .serializableRead({ ...bounds, timeoutMs: readTimeoutMs })
+        .then(() => false, isTimeout),
+    // etcd serves its metrics during a defragmentation, but may not while it is hashing.
+    isOnlyBusy: (bounds) =>
+      endpoint
+        .isDefragmenting({ ...bounds, timeoutMs: readTimeoutMs })
+        .then((isDefragmenting) => !isDefragmenting, isTimeout),
   };
+}
+
+function isTimeout(error: unknown): boolean {
+  return error instanceof EtcdError && error.code === 'deadline';
 }

@@ -7,6 +7,11 @@ const checkIntervalMs = 5_000;
 /** A single unanswered probe may just be a slow disk. */
 const maxUnansweredProbes = 2;
 /**
+ * Longer than etcd needs to hash a large database. After that, the stream may be the cause after
+ * all: etcd also waits for it before it enlarges its memory map.
+ */
+const maxBusyMs = 90_000;
+/**
  * The minimum that a backup store must accept in ten minutes. A link slower than a modem would need
  * a day for a few GiB. Meanwhile etcd cannot reuse freed pages, so its database grows. Any link
  * that is useful for backups is far faster.
@@ -15,7 +20,7 @@ const minBytesPerWindow = 16 * 1024 * 1024;
 const windowMs = 10 * 60_000;
 
 export interface StallGuardOptions {
-  readonly source: Pick<SnapshotSource, 'isSilent'>;
+  readonly source: Pick<SnapshotSource, 'isSilent' | 'isOnlyBusy'>;
   /** The destination backup store or file, for display. */
   readonly place: string;
   readonly signal: AbortSignal;
@@ -36,10 +41,18 @@ export function withStallGuard(
 ): AsyncIterable<Uint8Array> {
   const transferred = { bytes: 0 };
   let unansweredProbes = 0;
+  let answeredMs = timers.nowMs();
   let window = { sinceMs: timers.nowMs(), fromBytes: 0 };
   const check = async (pollSignal: AbortSignal) => {
     unansweredProbes = (await source.isSilent({ signal: pollSignal })) ? unansweredProbes + 1 : 0;
-    if (unansweredProbes >= maxUnansweredProbes)
+    if (unansweredProbes === 0) answeredMs = timers.nowMs();
+    const isSilent = unansweredProbes >= maxUnansweredProbes;
+    if (isSilent && timers.nowMs() - answeredMs >= maxBusyMs) cancel(silenceError());
+    else if (
+      isSilent &&
+      !(await source.isOnlyBusy?.({ signal: pollSignal })) &&
+      !pollSignal.aborted
+    )
       cancel(tooSlowError(place, 'etcd is unresponsive until the transfer ends'));
     if (timers.nowMs() - window.sinceMs < windowMs) return checkIntervalMs;
     const bytes = transferred.bytes - window.fromBytes;
@@ -67,6 +80,14 @@ async function* countChunks(
   } finally {
     onEnd();
   }
+}
+
+function silenceError(): E2dError {
+  return new E2dError(
+    `The snapshot was cancelled because etcd has been unresponsive for ${maxBusyMs / 1_000}s, ` +
+      'and may be waiting for the transfer to end.',
+    { code: 'E2D_STORE_FAILED', remedy: "Check etcd's log. A running node keeps trying." },
+  );
 }
 
 function tooSlowError(place: string, why: string): E2dError {

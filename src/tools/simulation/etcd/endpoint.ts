@@ -101,6 +101,7 @@ function maintenanceMethods({ call }: Calls) {
     compact: (_revision, options) => call(write({ kind: 'compact' }, done), options),
     metrics: () => Promise.reject(unsupported('metrics')),
     wasSentDatabase: () => Promise.reject(unsupported('wasSentDatabase')),
+    isDefragmenting: () => Promise.reject(unsupported('isDefragmenting')),
     transfers: () => Promise.resolve(0),
     defragment: (options) => call(defragment, options),
     disarm: ({ memberId }, options) => call(write({ kind: 'disarm', memberId }, done), options),

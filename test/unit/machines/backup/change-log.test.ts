@@ -3,10 +3,12 @@ import { recentReplacements, replacementPauseMs } from '../../../../machines/bac
 import { recordRestoreTests } from '../../../../machines/backup/restore-tests.ts';
 import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
 import { snapshotIsDue } from '../../../../machines/backup/taking-snapshots.ts';
+import type { Peer } from '../../../../machines/facts.ts';
+import { announcementOf } from '../../../../machines/node/announcement.ts';
 import { changesWarning } from '../../../../src/cluster/backup/reports/snapshot-status.ts';
 import { clusterEventReporter } from '../../../../src/node/reports/cluster-events.ts';
-import { peer, settings, status } from '../../../support/builders.ts';
-import { type ChartRun, probed, settledVoter } from '../../../support/chart-run.ts';
+import { member, peer, settings, status, statuses } from '../../../support/builders.ts';
+import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 import {
   expectIntendedChange,
   replacing,
@@ -236,5 +238,54 @@ describe('continuous backup', () => {
     expect(run.input('takeSnapshot').mayContinue).toBe(true);
     run.done('takeSnapshot', { ...taken, kind: 'continued', id: 's2' });
     expect(run.input('followChanges')).toEqual({ snapshotId: 's2' });
+  });
+});
+
+describe('a takeover', () => {
+  const current = settings('a', { snapshots: { ...snapshots, awaitsChangeLog: true } });
+  function continued(): ChartRun {
+    const run = settledVoter(current).elapse('snapshotPause');
+    run.done('takeSnapshot', { ...taken, kind: 'continued' }).done('thinStore', pruned);
+    return writeUpTo(run, 950);
+  }
+
+  test('takes no snapshot while the change log starts, or etcd is briefly busy', () => {
+    const run = continued().elapse('snapshotPause');
+    expect(run.running).not.toContain('takeSnapshot');
+    expect(snapshotIsDue({ ...run.snapshot.context, observedAtMs: 24 * hourMs })).toBe(true);
+    reportChanges(run, { isStuck: true, isBriefOutage: true }).elapse('snapshotPause');
+    expect(run.running).not.toContain('takeSnapshot');
+    reportChanges(run, { isStuck: true }).elapse('snapshotPause');
+    expect(run.running).toContain('takeSnapshot');
+  });
+
+  const uploader = peer('b', { lineage: 'l1', readsChanges: true, uploadsSnapshot: true });
+
+  test.each<[Partial<Peer>, boolean]>([
+    [{}, false],
+    [{ liveness: 'suspect' }, false],
+    [{ liveness: 'failed' }, true],
+    [{ snapshotsFail: true }, true],
+    [{ lineage: 'l2' }, true],
+  ])('during the upload of a peer with %o, a snapshot is due: %s', (more, isDue) => {
+    const { context } = reportChanges(continued(), { isStuck: true }).snapshot;
+    expect(snapshotIsDue({ ...context, peers: [{ ...uploader, ...more }] })).toBe(isDue);
+  });
+
+  test('S30: looks for a change log at once, unless the leader’s node is uploading', () => {
+    const run = settledVoter(current);
+    const isDue = () => snapshotIsDue({ ...run.snapshot.context, peers: [uploader] });
+    expect(isDue()).toBe(true);
+    run.send(probed({ status: status('a', { leaderId: 'mb' }) }));
+    const members = ['a', 'b', 'c'].map((name) => member(name));
+    run.send(observed(0, { members, statuses: statuses('a', 'b', 'c') }));
+    expect(isDue()).toBe(false);
+  });
+
+  test('announces an upload only until it ends', () => {
+    const run = settledVoter(current).elapse('snapshotPause');
+    run.send(probed({ uploadsSnapshot: true }));
+    expect(announcementOf(run.snapshot).uploadsSnapshot).toBe(true);
+    expect(announcementOf(run.fails('takeSnapshot').snapshot).uploadsSnapshot).toBeUndefined();
   });
 });

@@ -13,6 +13,8 @@ interface ClusterState {
   readonly heard: readonly string[];
   /** Those visible nodes that need an operator. */
   readonly stuck?: readonly string[];
+  /** An operator has requested a rolling restart. */
+  readonly isRestarting?: true;
 }
 
 const healthy: ClusterState = { answering: ['b', 'c'], heard: ['b', 'c'] };
@@ -21,14 +23,18 @@ const healthy: ClusterState = { answering: ['b', 'c'], heard: ['b', 'c'] };
 function messagesFor(...states: readonly ClusterState[]): readonly string[] {
   const run: ChartRun = settledVoter();
   const eventsOf = memberEvents();
-  return states.flatMap(({ answering, heard, stuck = [] }, at) => {
+  return states.flatMap(({ answering, heard, stuck = [], isRestarting }, at) => {
     const atMs = at * 10_000;
     const peers = heard.map((name) =>
       peer(name, { ...serving, ...(stuck.includes(name) && { needsOperator: true }) }),
     );
     run.send({ type: 'gossip.changed', atMs, peers });
     run.send(observed(atMs, { members, statuses: statuses('a', ...answering) }));
-    return eventsOf({ atMs, snapshot: run.snapshot }).map(({ sentence }) => sentence);
+    const { context } = run.snapshot;
+    const wanted = isRestarting && { wantedSettings: { flags: { cors: '*' } } };
+    const identity = { ...context.identity, ...wanted };
+    const snapshot = Object.create(run.snapshot, { context: { value: { ...context, identity } } });
+    return eventsOf({ atMs, snapshot }).map(({ sentence }) => sentence);
   });
 }
 
@@ -68,4 +74,17 @@ test('does not log a recovery for a hung etcd whose machine then dies', () => {
 test('leaves it to other code to log a machine that is completely down', () => {
   const gone = { answering: ['c'], heard: ['c'] };
   expect(messagesFor(healthy, gone, gone, gone)).toEqual([]);
+});
+
+test('does not ask for an operator who is no longer needed', () => {
+  const hung = { ...healthy, answering: ['c'] };
+  expect(messagesFor(healthy, { ...hung, stuck: ['b'] }, hung, hung)).toEqual(
+    messagesFor(healthy, hung, hung),
+  );
+});
+
+test('gives a requested restart a minute', () => {
+  const loading = { ...healthy, answering: ['c'], isRestarting: true } as const;
+  expect(messagesFor(...Array.from({ length: 6 }, () => loading))).toEqual([]);
+  expect(messagesFor(...Array.from({ length: 8 }, () => loading))).toHaveLength(1);
 });

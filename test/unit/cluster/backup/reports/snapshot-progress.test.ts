@@ -35,3 +35,19 @@ test.each([
     expect([...logged, ...progress.logEvents()]).toMatchObject(events);
   },
 );
+
+test('a long upload is advancing until it stalls or ends', async () => {
+  let nowMs = 0;
+  const progress = new SnapshotProgress({ nowMs: () => nowMs });
+  const seen: boolean[] = [];
+  const save = async (onProgress: OnProgress) => {
+    for (nowMs of [1_000, 6_000, 30_000]) {
+      seen.push(progress.isAdvancing);
+      onProgress({ phase: 'streaming', doneBytes: nowMs, totalBytes: null });
+      seen.push(progress.isAdvancing);
+    }
+    throw new Error('failed');
+  };
+  await expect(progress.during(save, { isFirst: false })).rejects.toThrow('failed');
+  expect([...seen, progress.isAdvancing]).toEqual([false, false, false, true, false, true, false]);
+});
