@@ -255,7 +255,7 @@ export const restoreGuards: readonly Guard[] = [
     find: 'await requireUnbrokenLog(await this.#deps.open(), stored.snapshotId, { signal });',
     without: '',
     caughtBy: {
-      file: 'test/integration/cluster/backup/change-log/coverage.test.ts',
+      file: 'test/unit/cluster/backup/change-log/backfill.test.ts',
       test: 'has lost a segment is not reported as complete',
     },
   },

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { FollowedChanges } from '../../../../../machines/backup/snapshot-facts.ts';
 import type { EtcdEndpoint } from '../../../../../src/adapters/etcd/client/endpoint.ts';
-import { ChangeLogEndedError } from '../../../../../src/cluster/backup/change-log/change-log-end.ts';
 import { losesDeletions } from '../../../../../src/cluster/backup/change-log/lost-deletions.ts';
 import { listChangeLog } from '../../../../../src/cluster/backup/change-log/segments/change-log-layout.ts';
 import { waitUntil } from '../../../../support/wait-until.ts';
@@ -58,19 +57,6 @@ test('a node that takes over dates what it missed from the last idle record', as
   await etcd.put('/b');
   await etcd.node();
   expect((await etcd.stored()).at(-1)?.seen.fromMs).toBe(atMs);
-});
-
-test('S30: a change log that has lost a segment is not reported as complete', async () => {
-  await etcd.newSnapshot('expired');
-  const node = await etcd.node();
-  await etcd.put('/c');
-  await etcd.stored();
-  node.stop();
-  const owner = { lineage: etcd.record.lineage, endpoint: etcd.endpoint };
-  await etcd.put('/c');
-  expect(await node.keeper.storeNow(signal, owner)).toBe(etcd.record.revision + 2);
-  await etcd.objects.remove((await changeLog()).listed[0]?.key ?? '', { signal });
-  await expect(node.keeper.storeNow(signal, owner)).rejects.toThrow(ChangeLogEndedError);
 });
 
 test('a lagging watch gets no idle record, and its revisions get a time span', async () => {

@@ -41,8 +41,7 @@ function newReader() {
   return new DigestReader({ clock: systemClock, scan: scanScripted, runOf: () => run });
 }
 
-/** Starts a node whose chart never uploads. Its function follows a log until it has a state. */
-async function nodeOf(store: BackupFixture, onProblem = (_: string): unknown => undefined) {
+async function writerOf(store: BackupFixture, onProblem = (_: string): unknown => undefined) {
   const backup = new ContinuousBackup({
     clock: systemClock,
     files: segmentFilesIn(await temporaryDirectory()),
@@ -52,6 +51,12 @@ async function nodeOf(store: BackupFixture, onProblem = (_: string): unknown => 
     onProblem,
   });
   onTestFinished(() => backup.close());
+  return backup;
+}
+
+/** Starts a node whose chart never uploads. Its function follows a log until it has a state. */
+async function nodeOf(...options: Parameters<typeof writerOf>) {
+  const backup = await writerOf(...options);
   return ({ id }: SnapshotRecord, endpoint: LogSource, wanted: Partial<FollowedChanges>) =>
     new Promise<void>((resolve) => {
       backup.follow({ snapshotId: id, endpoint }).subscribe((update) => {
@@ -168,4 +173,15 @@ test('S34: a gap is not filled unencrypted once the snapshots are encrypted', as
   const { store } = await behindSnapshot();
   const next = store.snapshot(30, { encryptionKeyId: '0123456789abcdef' });
   expect(await backfillUpTo(store, next, etcdAt(30))).toEqual([]);
+});
+
+test('S30: a change log that has lost a segment is not reported as complete', async () => {
+  const { store, first } = await behindSnapshot();
+  const segment = store.objects.keys.find((key) => /^e2d\.chain.*\.gz$/.test(key));
+  addDigest(store, first, 20);
+  const backup = await writerOf(store);
+  const owner = { lineage: 'oak', endpoint: etcdAt(25) };
+  expect(await backup.storeNow(signal, owner)).toBe(25);
+  await store.objects.remove(segment ?? '', { signal });
+  await expect(backup.storeNow(signal, owner)).rejects.toMatchObject({ restorableUpTo: 10 });
 });
