@@ -337,15 +337,20 @@ export const commands: readonly Command[] = [
     words: ['simulate'],
     summary: 'inject faults into simulated clusters and check the safety rules',
     flags: {
-      seed: option(integer(0, 2 ** 32 - 1), { help: 'run only this seed' }),
-      seeds: option(integer(1, 1_000_000), { help: 'number of seeds to run', default: '100' }),
-      from: option(integer(0, 2 ** 31), { help: 'first seed to run', default: '1' }),
+      seed: option(integer(0, 2 ** 32 - 1), {
+        help: 'run only this seed; with --pairs, the seed of each pair',
+      }),
+      seeds: option(integer(1, 1_000_000), {
+        help: 'number of seeds to run; --pairs runs all matching pairs unless you set this',
+        default: '100',
+      }),
+      from: option(integer(0, 2 ** 31), { help: 'first seed or pair to run', default: '1' }),
       shrink: option(toggle, {
         help: 'reduce each failing seed to a minimal set of faults',
       }),
       backup: option(toggle, { help: 'simulate e2d backup instead of managed nodes' }),
       pairs: option(text, {
-        help: 'run pairs of overlapping faults: all, a name such as three:disk-full+store-down, or a part of a name',
+        help: 'run pairs of overlapping faults: all, a setup (one, three or backup), a fault, or a name such as three:disk-full+store-down',
       }),
       coverage: option(file, { help: 'write a coverage report in Markdown to this file' }),
       json,

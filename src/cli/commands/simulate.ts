@@ -1,11 +1,12 @@
 import { access, constants, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { didYouMean } from '../../base/config/suggest.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { drawAny, type Run, runAny } from '../../tools/simulation/any-scenario.ts';
 import { runCampaign } from '../../tools/simulation/campaign.ts';
 import { renderCoveragePage } from '../../tools/simulation/coverage-page.ts';
 import type { Job, JobResult } from '../../tools/simulation/job.ts';
-import { pairsNamed } from '../../tools/simulation/pairs/pairs.ts';
+import { pairsNamed, wordsOf } from '../../tools/simulation/pairs/pairs.ts';
 import { runPair } from '../../tools/simulation/pairs/run-pair.ts';
 import {
   failureLines,
@@ -48,8 +49,7 @@ async function runPairs(selection: string, seed: number, invocation: Invocation)
   const pairs = pairsNamed(selection);
   const [first, second] = pairs;
   if (first === undefined) {
-    const advice = 'Pass all, a name such as three:disk-full+store-down, or a part of a name.';
-    throw usageError(`--pairs "${selection}" matches no pair. ${advice}`, invocation);
+    throw usageError(`--pairs "${selection}" matches no pair.${pairsHint(selection)}`, invocation);
   }
   if (second === undefined) {
     warnIfGiven(['seeds', 'from', 'coverage'], 'with a single pair', invocation);
@@ -68,6 +68,17 @@ async function runPairs(selection: string, seed: number, invocation: Invocation)
     .slice(from - 1, from - 1 + count)
     .map(({ name }) => ({ pair: name, seed, shrinks: true }));
   return runMany({ jobs, unit: 'pair', flags: `--pairs ${selection} --seed ${seed} ` }, invocation);
+}
+
+function pairsHint(selection: string): string {
+  const known = new Set(pairsNamed('all').flatMap(({ name }) => wordsOf(name)));
+  const unknown = wordsOf(selection).find((word) => !known.has(word));
+  if (unknown === undefined) return ' A pair has two faults, and not every setup has every fault.';
+  return (
+    didYouMean(unknown, known) ||
+    ' Pass all, or a name such as three:disk-full+store-down. ' +
+      `Names consist of: ${[...known].sort().join(', ')}.`
+  );
 }
 
 function isGiven(name: string, { flags }: Invocation): boolean {

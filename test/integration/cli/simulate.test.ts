@@ -41,5 +41,9 @@ test('--pairs runs a range of the matching pairs, and refuses an unknown name', 
     verdicts: { passed: 1 },
     results: [{ pair: { name: expect.stringMatching(/^backup:.*save/), missed: [] } }],
   });
-  await expect(simulate('--pairs', 'two')).rejects.toMatchObject({ code: 2, stdout: '' });
+  await expect(simulate('--pairs', 'one:disk-ful')).rejects.toMatchObject({
+    code: 2,
+    stdout: '',
+    stderr: expect.stringContaining('Did you mean disk-full?'),
+  });
 });

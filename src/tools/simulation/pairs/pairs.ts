@@ -38,12 +38,16 @@ function pairsOf<Target extends string, Kind extends string>(
   );
 }
 
+/** Splits a name into its target and its kinds of fault. */
+export function wordsOf(name: string): readonly string[] {
+  return name.split(/[:+]/);
+}
+
 /**
  * Returns `all` pairs, or those that have each part of a name, such as `one` or `three:disk-full`.
  * Their order is fixed but shuffled, so that any range of them is a fair sample.
  */
 export function pairsNamed(selection: string): readonly Pair[] {
-  const wordsOf = (name: string) => name.split(/[:+]/);
   const wanted = selection === 'all' ? [] : wordsOf(selection);
   return [
     ...pairsOf('one', nodeRoles),
