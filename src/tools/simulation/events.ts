@@ -20,7 +20,7 @@ export type WorldEvent =
       readonly keyspace: Keyspace;
       /** The operator's request. */
       readonly order: OperatorRestoreRequest | null;
-      /** The segment keys that the backup store listed when the choice started. */
+      /** The keys that the backup store listed when the choice started. */
       readonly shown?: readonly string[];
     }
   /** The data in the data directory is about to be replaced by restored data. */

@@ -201,7 +201,7 @@ export class SimulatedHost implements Host {
     signal: AbortSignal,
   ): Promise<ChosenSnapshot> {
     const { store } = this.#process.machine.world;
-    const shown = store?.shownSegments ?? [];
+    const shown = store ? [...store.objects.keys()].filter((key) => store.isListed(key)) : [];
     const { choice, keyspace } = await chooseRestoreSource(request, this.#restoreContext(signal));
     await this.#write(({ disk }) => disk.fetched.set(keyspace.sha256, keyspace));
     const { machine } = this.#process;

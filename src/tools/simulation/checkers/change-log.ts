@@ -1,9 +1,10 @@
 import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
+import { volatilePrefix } from '../../../adapters/etcd/e2d-keys/keys.ts';
 import {
   buildChangeLog,
   lineageDirectory,
 } from '../../../cluster/backup/change-log/segments/change-log-layout.ts';
-import { dataKey } from '../../../cluster/backup/listing/layout.ts';
+import { dataKey, recordKey } from '../../../cluster/backup/listing/layout.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { writeName } from '../etcd/writes.ts';
 import type { WorldEvent } from '../events.ts';
@@ -49,6 +50,10 @@ export class ChangeLogChecker implements Checker {
     const lineage = lineageIn(keyspace);
     if (store === null || lineage === null || keyspace.sha256 === this.#orderedSha256) return;
     const restoredWrites = new Set(keyspace.writes);
+    const newer = newerSnapshot(world, keyspace, shown);
+    if (newer !== undefined) {
+      this.#reportViolation('S1', `${machine} automatically chose older data than ${newer.id}`);
+    }
     const [missingChange] = intactSnapshots(store)
       .filter(({ record }) => record.lineage === lineage)
       .flatMap((entry) => segmentsAfterSnapshot(entry, store))
@@ -106,6 +111,25 @@ export function intactSnapshots(store: SimulatedStore): readonly IntactSnapshot[
     const isUsable = encryptionKeyId === null && etcdVersion !== futureEtcdVersion;
     return isUsable ? [{ keyspace: data.keyspace, ...entry }] : [];
   });
+}
+
+/** Finds a listed snapshot of the chosen cluster, or a later one, with a write that is left out. */
+function newerSnapshot(world: World, chosen: Keyspace, shown: readonly string[]) {
+  const { store, clusterIds, givenUp } = world;
+  // `CopyChecker` judges a restore of another deployment's data.
+  if (store === null || !clusterIds.includes(chosen.clusterId)) return undefined;
+  const since = clusterIds.slice(clusterIds.indexOf(chosen.clusterId));
+  const restored = new Set(chosen.writes);
+  const omitted = new Set(
+    world.acknowledged
+      .filter(({ clusterId, key }) => since.includes(clusterId) && !key.startsWith(volatilePrefix))
+      .flatMap(({ key, value }) => (value === null ? [] : writeName(key, value)))
+      .filter((write) => !restored.has(write)),
+  );
+  return intactSnapshots(store)
+    .filter(({ id, record }) => shown.includes(recordKey(id)) && !givenUp.has(record.lineage))
+    .filter(({ keyspace }) => since.includes(keyspace.clusterId))
+    .find(({ keyspace }) => keyspace.writes.some((write) => omitted.has(write)));
 }
 
 function segmentDirectory({ id, record }: E2dEntry): string {

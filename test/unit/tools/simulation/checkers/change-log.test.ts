@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
 import { dataKey } from '../../../../../src/cluster/backup/listing/layout.ts';
+import { ChangeLogChecker } from '../../../../../src/tools/simulation/checkers/change-log.ts';
 import { applyChanges } from '../../../../../src/tools/simulation/store/apply-changes.ts';
 import { continuousBackupWorld } from '../changing-world.ts';
+import { restoredWorld } from './restored-world.ts';
 import { storeOf } from './run-world.ts';
 
 /**
@@ -61,4 +63,14 @@ test('reports a write that is not backed up in time, and one that follows a gap'
   store.lose(store.shownSegments.at(-2) ?? '');
   stored.finish(run.world);
   expect(said()).toHaveLength(2);
+});
+
+test('reports a restore of a cluster whose successor has a listed snapshot', async () => {
+  const { run, events } = await restoredWorld();
+  const first = events.find((event) => event.kind === 'chosen')!;
+  const checker = new ChangeLogChecker(() => run.world);
+  checker.happened(first);
+  expect(checker.violations).toEqual([]);
+  checker.happened({ ...first, shown: [...storeOf(run.world).objects.keys()] });
+  expect(checker.violations).toMatchObject([{ rule: 'S1' }]);
 });
