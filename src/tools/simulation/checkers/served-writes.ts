@@ -41,6 +41,8 @@ export class ServedWritesChecker implements Checker {
 function riskOf(world: World, data: DataDir): KnownRisk | null {
   const serving = servingClusters(world);
   if (serving.includes(data.clusterId)) return null;
+  const isInPlace = world.machines.some(({ disk }) => disk.kept === data);
+  if (!isInPlace && !world.givenUp.has(lineageOf(data))) return null;
   if (world.recoveries.hasRival(data.clusterId, serving)) return 'recovered-twice';
   return world.wasRemovedFromLostCluster(data) ? 'standby-with-old-data' : null;
 }

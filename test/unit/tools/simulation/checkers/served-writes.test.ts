@@ -65,3 +65,15 @@ test('reports nothing if no cluster serves or the disk is lost', async () => {
   for (const machine of other.world.machines) machine.killEtcd();
   expect(violationsIn(other.world)).toEqual([]);
 });
+
+test('a second recovery does not excuse data that was moved aside without a request', async () => {
+  const { world } = await worldWithLostWrite();
+  const { disk, identity } = machineAt(world, 2);
+  Object.assign(disk.kept!, { clusterId: 'rival' });
+  vi.spyOn(world.recoveries, 'hasRival').mockReturnValue(true);
+  expect(violationsIn(world)).toEqual([]);
+  disk.moveAside('superseded');
+  expect(violationsIn(world)).toHaveLength(1);
+  world.givenUp.add(identity?.lineage ?? '');
+  expect(violationsIn(world)).toEqual([]);
+});
