@@ -99,6 +99,7 @@ export class LivenessChecker implements Checker {
       this.#reportViolation(
         world,
         `two clusters are serving, but ${machine.name} does not ask for an operator`,
+        'S15',
       );
     }
   }

@@ -108,7 +108,7 @@ describe('two serving clusters', () => {
     vi.spyOn(waiting, 'waitingFor').mockReturnValue(null);
     expect(verdict()).toEqual(
       ['n1', 'n2', 'n3'].map(
-        (name) => `liveness two clusters are serving, but ${name} does not ask for an operator`,
+        (name) => `S15 two clusters are serving, but ${name} does not ask for an operator`,
       ),
     );
   });
