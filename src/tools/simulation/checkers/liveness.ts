@@ -121,7 +121,7 @@ function clustersOf(machines: readonly SimulatedMachine[]): readonly ClusterId[]
 /** Returns why the nodes should have needed no operator, or null if they may wait for one. */
 function stallReason(world: World, nodes: Nodes): string | null {
   if (!hasPermanentFault(world)) return 'no data was lost, but the cluster is not healthy';
-  if (nodes.serving.length === 0 && hasQuorumOfDisks(world)) {
+  if (hasIdleVoter(world, nodes)) {
     return 'a quorum of disks is available, but their members are not serving';
   }
   const [clusterId, other] = clustersOf(nodes.serving);
@@ -185,12 +185,24 @@ function countedRemovals({ removals }: World, clusterId: ClusterId): number {
   return new Set(counted.map(({ memberId }) => memberId)).size;
 }
 
-/** Tells whether a quorum of the newest cluster has an e2d and its current data. */
-function hasQuorumOfDisks(world: World): boolean {
-  const { ids, quorum } = votersOf(world, world.clusterIds.at(-1) ?? '');
-  const isVoter = ({ disk }: SimulatedMachine) =>
-    ids.includes(disk.kept?.memberId ?? '') && !disk.isOlderCopy;
-  return expectedMachines(world).filter(isVoter).length >= quorum;
+/**
+ * Tells whether a voter of the newest cluster does not serve, although it and a quorum have an e2d
+ * and their data. Older copies of a disk count only when every node has a voter's data and none
+ * serves, because then no other disk can have what the copies lack (S2).
+ */
+function hasIdleVoter(world: World, { serving }: Nodes): boolean {
+  const newest = world.clusterIds.at(-1) ?? '';
+  // S15: its nodes may wait while another cluster serves.
+  if (clustersOf(serving).some((id) => id !== newest)) return false;
+  const { ids, quorum } = votersOf(world, newest);
+  const voters = expectedMachines(world).filter(({ disk }) =>
+    ids.includes(disk.kept?.memberId ?? ''),
+  );
+  if (serving.length === 0 && voters.length === world.machines.length) return true;
+  const current = voters.filter(({ disk }) => !disk.isOlderCopy);
+  const isIdle = (one: SimulatedMachine) =>
+    !serving.includes(one) && !needsCertificates(world, one);
+  return current.length >= quorum && current.some(isIdle);
 }
 
 function usesOneScheme({ machines }: World): boolean {

@@ -190,3 +190,12 @@ test('excuses a node that distrusts reissued certificates only if it was no memb
   expect(verdict(world)).toEqual({ isWell: false, said: [] });
   expect([...world.knownRisks]).toEqual(['missed-ca-rotation']);
 });
+
+test('an e2d that is gone does not excuse another voter that has its data', async () => {
+  const { world, pass } = await settledWorld([], { healthCheckTimeoutMs: 300_000 });
+  machineAt(world, 0).isE2dGone = true;
+  world.links.cut(['10.0.0.3'], ['10.0.0.1', '10.0.0.2']);
+  world.links.cut(['10.0.0.1', '10.0.0.2'], ['10.0.0.3']);
+  await pass(30_000);
+  expect(verdict(world).said).toEqual([expect.stringMatching(/^liveness a quorum of disks/)]);
+});
