@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { CatchUpChecker } from '../../src/tools/simulation/backup-only/checkers/catch-up.ts';
 import {
   type BackupFaultKind,
   backupFaults,
@@ -9,6 +10,7 @@ import {
   drawBackupScenario,
 } from '../../src/tools/simulation/backup-only/scenario.ts';
 import type { BackupSettings } from '../../src/tools/simulation/backup-only/settings.ts';
+import { BackupWorld } from '../../src/tools/simulation/backup-only/world.ts';
 import { failureLines } from '../../src/tools/simulation/report-failure.ts';
 
 const usual: BackupSettings = {
@@ -109,4 +111,13 @@ test('the first 50 seeds draw every kind of fault', () => {
   const scenarios = Array.from({ length: 50 }, (_, at) => drawBackupScenario(at + 1));
   const drawn = new Set(scenarios.flatMap(({ faults }) => faults.map(({ kind }) => kind)));
   expect([...drawn].sort()).toEqual(Object.keys(backupFaults).sort());
+});
+
+test('a backup that ends with keys that the cluster never had is unsafe', async () => {
+  const world = new BackupWorld(1, usual);
+  await world.time.runUntil(20_000);
+  vi.spyOn(world.original.cluster.history, 'has').mockReturnValue(false);
+  const rules: string[] = [];
+  await new CatchUpChecker(world, (rule) => void rules.push(rule)).finish();
+  expect(rules).toContain('S26');
 });

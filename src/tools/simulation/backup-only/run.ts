@@ -3,7 +3,7 @@ import { ReplayChecker } from '../checkers/replay.ts';
 import { Coverage } from '../coverage.ts';
 import { endOfFaults } from '../drawn-fault.ts';
 import type { ScenarioResult } from '../run-scenario.ts';
-import { judge } from '../verdict.ts';
+import { classify, judge } from '../verdict.ts';
 import type { BackupChecker, Report } from './checkers/backup-checker.ts';
 import { CatchUpChecker } from './checkers/catch-up.ts';
 import { CrashLoopChecker } from './checkers/crash-loop.ts';
@@ -24,7 +24,7 @@ export interface BackupResult extends ScenarioResult {
 
 const checkEveryMs = 10_000;
 
-/** Runs a scenario of `e2d backup`, and checks the result. It stops soon after a violation. */
+/** Runs a scenario of `e2d backup`, and checks the result. It stops once it is unsafe. */
 export async function runBackupScenario(scenario: BackupScenario): Promise<BackupResult> {
   const { seed, backup, faults, isShort } = scenario;
   const world = new BackupWorld(seed, backup);
@@ -47,7 +47,8 @@ export async function runBackupScenario(scenario: BackupScenario): Promise<Backu
   const injected = scheduleFaults(world, faults);
   const faultsEndMs = endOfFaults(faults);
   if (isShort) world.original.lastWriteMs = faultsEndMs + checkEveryMs;
-  while (time.nowMs() < endMs && violations.length === 0) {
+  const isSafe = () => violations.every((one) => classify(one).kind !== 'safety');
+  while (time.nowMs() < endMs && isSafe()) {
     const nextMs = time.nowMs() + checkEveryMs;
     if (isShort && time.nowMs() < faultsEndMs && faultsEndMs <= nextMs) {
       // This is what an operator would restore from, before e2d has repaired anything.
@@ -61,7 +62,7 @@ export async function runBackupScenario(scenario: BackupScenario): Promise<Backu
       break;
     }
   }
-  if (violations.length === 0) for (const checker of checkers) await checker.finish?.();
+  if (isSafe()) for (const checker of checkers) await checker.finish?.();
   const coverage = new Coverage();
   const replay = new ReplayChecker(coverage);
   replay.finish(world);

@@ -18,7 +18,7 @@ export class CatchUpChecker implements BackupChecker {
   }
 
   async finish(): Promise<void> {
-    const { machine, store, isShared } = this.#world;
+    const { machine, store } = this.#world;
     const lineage = machine.running?.lineage;
     if (!lineage) return this.#report('liveness', 'e2d backup has not connected to etcd');
     const own = store.entries.filter(isE2dEntry).filter(({ record }) => record.lineage === lineage);
@@ -26,28 +26,37 @@ export class CatchUpChecker implements BackupChecker {
       this.#report('liveness', `lineage ${lineage} has not passed a restore test`);
     }
     const backup = await openBackup(this.#world);
-    const named = await this.#problemWithLatest(backup, lineage);
-    if (named !== null) return this.#report('liveness', `the end of lineage ${lineage} ${named}`);
-    const unnamed = await this.#problemWithLatest(backup, null, isShared);
-    if (unnamed !== null) this.#report(isShared ? 'S33' : 'liveness', `latest ${unnamed}`);
+    if (await this.#checkLatest(backup, lineage)) await this.#checkLatest(backup, null);
   }
 
-  async #problemWithLatest(backup: BackupReader, lineage: string | null, mayAsk = false) {
+  /** Returns false after a violation. Only a refusal or a lineage that lags is a mere delay. */
+  async #checkLatest(backup: BackupReader, lineage: string | null): Promise<boolean> {
+    const { isShared, knownRisks, original, lineages, hiddenClone } = this.#world;
+    const fail: (...violation: Parameters<Report>) => false = (rule, problem) => {
+      this.#report(rule, `${lineage ? `the end of lineage ${lineage}` : 'latest'} ${problem}`);
+      return false;
+    };
+    const mayAsk = isShared && lineage === null;
     const plan = await backup.plan({ kind: 'latest' }, requesterOf(lineage));
     if (plan.kind === 'refusal') {
-      if (!mayAsk || plan.reason !== 'ambiguous') return `is refused: ${plan.message}`;
-      this.#world.knownRisks.add('shared-store');
-      return null;
+      if (!mayAsk || plan.reason !== 'ambiguous') {
+        return fail(mayAsk ? 'S33' : 'liveness', `is refused: ${plan.message}`);
+      }
+      knownRisks.add('shared-store');
+      return true;
     }
-    const { history } = this.#world.original.cluster;
+    const { history } = original.cluster;
     const keyspace = await restore(plan, backup, this.#world);
-    if (keyspace?.revision === history.revision && history.has(keyspace)) return null;
-    const writer = isE2dEntry(plan.entry) && this.#world.lineages.get(plan.entry.record.lineage);
-    if (lineage === null && writer && writer.site === this.#world.hiddenClone) {
-      this.#world.knownRisks.add('unnoticed-clone');
-      return null;
+    const isOwn = keyspace !== null && history.has(keyspace);
+    if (isOwn && keyspace.revision === history.revision) return true;
+    const writer = isE2dEntry(plan.entry) && lineages.get(plan.entry.record.lineage);
+    if (lineage === null && writer && writer.site === hiddenClone) {
+      knownRisks.add('unnoticed-clone');
+      return true;
     }
-    const restored = `revision ${keyspace?.revision} from ${plan.entry.id}`;
-    return `restores ${restored}, and not the cluster's keys at revision ${history.revision}`;
+    const restored = `restores revision ${keyspace?.revision} from ${plan.entry.id}`;
+    const problem = `${restored}, and not the cluster's keys at revision ${history.revision}`;
+    if (lineage !== null && (isOwn || keyspace === null)) return fail('liveness', problem);
+    return fail(mayAsk ? 'S33' : 'S26', problem);
   }
 }
