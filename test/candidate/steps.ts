@@ -70,7 +70,7 @@ export const steps: readonly Step[] = [
   },
   { ...simulation('seeds', newSeeds), seeds: 300 },
   { ...simulation('backup-seeds', `--backup ${newSeeds}`), seeds: 100 },
-  simulation('pairs', '--pairs all'),
+  { ...simulation('pairs', '--pairs all --seed "$FIRST_SEED"'), seeds: 1 },
   {
     name: 'fuzz',
     script: 'npm run --silent fuzz -- --minutes 10 --seed "$FIRST_SEED"',
