@@ -321,7 +321,7 @@ export const nodeGuards: readonly Guard[] = [
     guard: 'a command repeats a read that timed out while it was busy itself',
     prevents: 'On an overloaded machine, a command reports a healthy etcd as unreachable.',
     file: 'src/adapters/etcd/client/connection.ts',
-    find: 'onlyReads ? repeatIfBusy(call) : call()',
+    find: 'isPatient || onlyReads ? repeatIfBusy(call) : call()',
     without: 'call()',
     caughtBy: {
       file: 'test/unit/adapters/etcd/client/repeat-if-busy.test.ts',

@@ -138,7 +138,7 @@ export type Rpc<T> = (client: Etcd3, options: GrpcCallOptions) => Promise<T>;
 
 /**
  * The connection to one endpoint. Every call has a deadline and fails with an `EtcdError`. A call
- * is retried only if it was never sent, was denied for lack of a login, or under `onlyReads`.
+ * is retried only if it was never sent, was denied for lack of a login, or by `repeatIfBusy`.
  */
 export class Connection {
   readonly #url: string;
@@ -213,10 +213,13 @@ export class Connection {
     requiresLeader: boolean,
   ): Promise<T> {
     const { clusterId = null, onlyReads } = this.#options;
-    const send = () => this.#call(transport, options, requiresLeader);
-    const call = () =>
-      clusterId === null ? send() : this.#requireCluster(clusterId, options).then(send);
-    return onlyReads ? repeatIfBusy(call) : call();
+    const { isPatient, timeoutMs = this.#options.timeoutMs ?? defaultTimeoutMs } = options;
+    const call = (attempt = 1) => {
+      const bounds = { ...options, timeoutMs: timeoutMs * (isPatient ? 2 ** (attempt - 1) : 1) };
+      const send = () => this.#call(transport, bounds, requiresLeader);
+      return clusterId === null ? send() : this.#requireCluster(clusterId, bounds).then(send);
+    };
+    return isPatient || onlyReads ? repeatIfBusy(call) : call();
   }
 
   async #requireCluster(expected: ClusterId, options: CallOptions): Promise<void> {

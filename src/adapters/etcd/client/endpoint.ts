@@ -14,6 +14,8 @@ export interface CallOptions {
   readonly timeoutMs?: number;
   /** Sends no token, and does not log in. For an address that may belong to a stranger. */
   readonly isAnonymous?: boolean;
+  /** Only for reads. Repeats the call as `repeatIfBusy` does, with twice the time for each try. */
+  readonly isPatient?: boolean;
 }
 
 export interface Alarm {

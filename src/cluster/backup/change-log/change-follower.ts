@@ -114,7 +114,7 @@ export class ChangeFollower {
    */
   async follow(signal: AbortSignal): Promise<void> {
     // A lagging member would otherwise appear to have been rolled back.
-    await this.#deps.endpoint.linearizableRead({ signal });
+    await this.#deps.endpoint.linearizableRead({ signal, isPatient: true });
     return this.#followUpTo(Number.POSITIVE_INFINITY, signal);
   }
 
@@ -144,7 +144,8 @@ export class ChangeFollower {
     this.#lastRevision = this.#hash.revision;
     this.#uncheckedRevision = null;
     this.#deps.verifier.reset();
-    this.#losesDeletions = losesDeletions((await this.#deps.endpoint.status({ signal })).version);
+    const { version } = await this.#deps.endpoint.status({ signal, isPatient: true });
+    this.#losesDeletions = losesDeletions(version);
     // Some leases may have been recorded only in a segment that was discarded.
     this.#leases.forget();
     const controller = new AbortController();

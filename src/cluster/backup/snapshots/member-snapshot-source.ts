@@ -7,9 +7,9 @@ const readTimeoutMs = 5_000;
 /** An etcd member as a source of snapshots. */
 export function snapshotSourceOf(endpoint: EtcdEndpoint): SnapshotSource {
   return {
-    status: (bounds) => endpoint.status(bounds),
+    status: (bounds) => endpoint.status({ ...bounds, isPatient: true }),
     members: async (bounds) =>
-      (await endpoint.memberList({ ...bounds, linearizable: false })).members,
+      (await endpoint.memberList({ ...bounds, linearizable: false, isPatient: true })).members,
     stream: (bounds) => endpoint.snapshot(bounds),
     isSilent: (bounds) =>
       endpoint

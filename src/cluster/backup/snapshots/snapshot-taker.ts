@@ -88,8 +88,9 @@ export class SnapshotTaker {
     if (listing.mark === null) await this.#deps.memory.markStore(signal);
     const lineageSnapshots = snapshotsByLineage(listing.entries).get(request.lineage) ?? [];
     const lineageState = storedLineageState(listing, request.lineage);
-    const { raftAppliedIndex: raftIndex, ...status } = await request.endpoint.status({ signal });
-    const { members } = await request.endpoint.memberList({ signal });
+    const bounds = { signal, isPatient: true };
+    const { raftAppliedIndex: raftIndex, ...status } = await request.endpoint.status(bounds);
+    const { members } = await request.endpoint.memberList(bounds);
     const encryptionKeyId = snapshots.encryptionKey?.id ?? null;
     const { gossipLabel } = request;
     const currentState = { ...status, raftIndex, members, encryptionKeyId, gossipLabel };

@@ -125,8 +125,9 @@ async function checkedClusterRecord({
   external,
   signal,
 }: TakeRequest): Promise<Pick<ClusterRecord, 'parent' | 'settings'>> {
-  if (external !== undefined) return endpoint.linearizableRead({ signal }).then(() => ({}));
-  const cluster = await readClusterRecord(endpoint, { signal });
+  const bounds = { signal, isPatient: true };
+  if (external !== undefined) return endpoint.linearizableRead(bounds).then(() => ({}));
+  const cluster = await readClusterRecord(endpoint, bounds);
   if (cluster?.lineage !== lineage) throw wrongLineageError(lineage, cluster?.lineage ?? null);
   return cluster;
 }

@@ -18,8 +18,9 @@ export async function takeSnapshot(
 ): Promise<TakenSnapshot> {
   const manager = requireBackupStore(host);
   const candidates = urls.map((url) => endpoints.at(url));
+  const bounds = { signal, timeoutMs: 1_000, isPatient: true };
   const take = async () => {
-    const endpoint = await firstWithQuorum(clusterId, candidates, { signal, timeoutMs: 1_000 });
+    const endpoint = await firstWithQuorum(clusterId, candidates, bounds);
     return manager.take({ ...request, endpoint, gossipLabel: config.gossipLabel }, signal);
   };
   // A rollback has no other member to ask, and a failed snapshot cancels it.

@@ -28,6 +28,8 @@ test('the safety snapshot of a rollback survives timeouts of etcd', async () => 
     ...because('S2', 'a rollback'),
   } as const;
   expect(await takeSnapshot(resources as never, request, signal)).toEqual({ revision: 7 });
+  const patient = expect.objectContaining({ isPatient: true });
+  expect(endpoint.linearizableRead, 'S17').toHaveBeenCalledWith(patient);
 });
 
 test.each([

@@ -19,3 +19,17 @@ test.each([
   await expect(connection.local(call)).rejects.toMatchObject({ code });
   expect(call).toHaveBeenCalledTimes(attempts);
 });
+
+test.each([
+  [0.9, [1_000, 2_000, 4_000, 8_000]],
+  [0.1, [1_000]],
+])('S17: at a load of %d, a patient read gets %j ms', async (utilization, expected) => {
+  const load = vi.spyOn(performance, 'eventLoopUtilization');
+  onTestFinished(() => load.mockRestore());
+  load.mockReturnValue({ idle: 0, active: 0, utilization });
+  const send = vi.fn().mockRejectedValue(new EtcdError('deadline', 'It failed.'));
+  const connection = new Connection('http://etcd.invalid:2379', {});
+  const read = connection.quorumOver(send, { timeoutMs: 1_000, isPatient: true });
+  await expect(read).rejects.toMatchObject({ code: 'deadline' });
+  expect(send.mock.calls.map(([{ timeoutMs }]) => timeoutMs)).toEqual(expected);
+});
