@@ -23,6 +23,7 @@ import type {
 } from '../../../adapters/object-stores/object-store.ts';
 import { inParallel } from '../../../base/clock/in-parallel.ts';
 import { sanitize, truncateText } from '../../../base/errors/sanitize.ts';
+import type { SeenSnapshot } from '../../disk/machine-marker.ts';
 import { withLaterChanges } from '../change-log/segments/list-change-logs.ts';
 import { type BackupMeta, backupMetaSchema } from './backup-meta.ts';
 import { CachedObjectListing } from './cached-object-listing.ts';
@@ -76,11 +77,11 @@ export interface UnfinishedUpload {
 /**
  * Checks the marker, and rejects if this is not the expected backup store. Resolves to the newest
  * snapshot previously seen there, so that its loss can be detected, or to null if none is recorded.
- * `hasSnapshot` checks whether the backup store has a snapshot.
+ * `hasSnapshot` checks whether the backup store has a snapshot, or a successor of it.
  */
 export type VerifyStoreIdentity = (
   mark: Listing['mark'],
-  hasSnapshot: (snapshotId: string) => Promise<boolean>,
+  hasSnapshot: (seen: SeenSnapshot) => Promise<boolean>,
 ) => Promise<UnknownSnapshot | null>;
 
 interface ListOptions extends Bounds {
@@ -255,9 +256,11 @@ export class Catalogue {
     const object = objects.find(({ key }) => key === STORE_MARKER_FILE);
     const reading = object && (await this.#storeMarkers.read(object, bounds));
     const mark = reading === undefined ? null : { id: reading.ok ? reading.value.id : null };
-    const hasSnapshot = async (id: string) => {
-      const found = await this.store.objects.list(metaKey(id), bounds);
-      return found.some(({ key }) => key === metaKey(id));
+    const hasSnapshot = async (seen: SeenSnapshot) => {
+      const found = await this.store.objects.list(metaKey(seen.id), bounds);
+      if (found.some(({ key }) => key === metaKey(seen.id))) return true;
+      // S1: a command may have saved a snapshot into a bare mount point.
+      return mark === null && !this.store.canBeUnmounted && this.#hasSuccessor(seen, bounds);
     };
     try {
       const remembered = await this.#verifyIdentity(mark, hasSnapshot);
@@ -268,6 +271,22 @@ export class Catalogue {
       this.#storeMarkers.keepOnly(new Set());
       throw mark === null ? await explainWrongStore(error, this.store, bounds) : error;
     }
+  }
+
+  /** Looks for a complete, later snapshot of the lineage, with every revision that was seen. */
+  async #hasSuccessor(
+    { id, lineage, revision = 0 }: SeenSnapshot,
+    bounds: Bounds,
+  ): Promise<boolean> {
+    const directories = directoriesOf(await this.#cachedListing.listAll(bounds));
+    for (const directory of directories.flatMap(asSnapshotDirectory).reverse()) {
+      if (directory.id <= id || directory.meta === undefined) continue;
+      const { entry } = await this.#readDirectory(directory, bounds);
+      if (entry?.kind !== 'e2d' || entry.record.lineage !== lineage) continue;
+      const isBehind = entry.record.revision < revision || mayBeNewer({ id, isOwn: true }, entry);
+      if (!isBehind && !isSnapshotTruncated(entry)) return true;
+    }
+    return false;
   }
 
   async #readDirectory(directory: SnapshotDirectory, bounds: Bounds): Promise<DirectoryResult> {

@@ -42,8 +42,8 @@ export async function readKnownStore({
 /**
  * S1: rejects a location that lacks the marker of the backup store that this node used there
  * before. Such a location is neither used for decisions nor written to. It is still accepted, and
- * the marker is rewritten, if it has the newest known snapshot. The marker is the oldest file in a
- * backup store, so an expiry rule deletes it first.
+ * the marker is rewritten, if it has the newest known snapshot or a successor. The marker is the
+ * oldest file in a backup store, so an expiry rule deletes it first.
  */
 export function storeIdentityVerifier({
   url,
@@ -60,7 +60,7 @@ export function storeIdentityVerifier({
       return newest && missingSnapshot(newest, await record.path());
     }
     const hasExpectedMarker = mark !== null && (known === null || [null, known].includes(mark.id));
-    if (!hasExpectedMarker && !(newest !== null && (await hasSnapshot(newest.id)))) {
+    if (!hasExpectedMarker && !(newest !== null && (await hasSnapshot(newest)))) {
       const found = mark === null ? 'lacks the marker file of the' : 'is not the';
       throw wrongStoreError(
         `${url} ${found} backup store that this node used before. Check that its disk or share ` +
