@@ -81,8 +81,8 @@ export function changeLogEndsSoon(context: BackupView): boolean {
 }
 
 /**
- * This node is opening a recent change log, as after each takeover. Every call in that has a
- * deadline, so it soon reports whether the log works.
+ * This node is opening a recent change log, as after each takeover. It reports within a minute
+ * whether the log works.
  */
 export function changeLogIsStarting(context: BackupView & NodeView): boolean {
   const { settings, backup, changes } = context;

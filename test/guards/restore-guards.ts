@@ -252,7 +252,7 @@ export const restoreGuards: readonly Guard[] = [
     guard: 'a change log is listed again before it is reported as complete',
     prevents: 'e2d backup stops with success, although its last writes cannot be restored.',
     file: 'src/cluster/backup/change-log/continuous-backup.ts',
-    find: 'await requireUnbrokenLog(await this.#deps.open(), stored.snapshotId, { signal });',
+    find: 'await requireUnbrokenLog(await this.#deps.open(), stored, { signal });',
     without: '',
     caughtBy: {
       file: 'test/unit/cluster/backup/change-log/backfill.test.ts',

@@ -25,6 +25,8 @@ import { watchChangeLog } from './watch-change-log.ts';
 const retryMs = 2_000;
 /** A busy etcd gets this long to answer again before snapshots stand in for the change log. */
 const briefOutageMs = 30_000;
+/** Snapshots also stand in for a change log that has not started after this time. */
+const maxStartMs = 60_000;
 const lastComparisonMs = 20_000;
 
 export interface ChangeLogDeps {
@@ -66,7 +68,8 @@ export class ChangeLog {
   #session: LogSession | null = null;
   /** The last revision before a gap that a listing has shown. */
   #gapAfter: number | null = null;
-  #stuckSinceMs = 0;
+  /** The first and the latest of a series of failures, and the revision at which it is stuck. */
+  #outage = { sinceMs: -Infinity, lastMs: -Infinity, revision: 0 };
 
   constructor(deps: ChangeLogDeps) {
     this.#deps = deps;
@@ -75,7 +78,8 @@ export class ChangeLog {
 
   /** Follows etcd until `stop`, or until the change log cannot be continued. */
   run(): void {
-    // It rejects only when it is stopped.
+    // Both reject only when they are stopped.
+    this.#reportLateStart().catch(() => undefined);
     this.#running = this.#run(this.#stopController.signal).catch(() => undefined);
   }
 
@@ -176,11 +180,22 @@ export class ChangeLog {
     }
   }
 
+  /** S30: a watch has no deadline, and a proxy may never pass on its first response. */
+  async #reportLateStart(): Promise<void> {
+    await pause(maxStartMs, this.#deps.clock, this.stopSignal);
+    if (this.state === null) this.#update({ isStuck: true });
+  }
+
   #noteStuck(error: unknown): void {
     const nowMs = this.#deps.clock.nowMs();
-    if (!this.state?.isStuck) this.#stuckSinceMs = nowMs;
+    const { isStuck, revision = 0 } = this.state ?? {};
+    // S30: a watch that starts, but breaks before it delivers anything, does not end the outage.
+    const hasWorked =
+      revision > this.#outage.revision || nowMs - this.#outage.lastMs >= briefOutageMs;
+    const sinceMs = !isStuck && hasWorked ? nowMs : this.#outage.sinceMs;
+    this.#outage = { sinceMs, lastMs: nowMs, revision };
     const isOutage = error instanceof EtcdError && ['deadline', 'unavailable'].includes(error.code);
-    const isBriefOutage = isOutage && nowMs - this.#stuckSinceMs < briefOutageMs;
+    const isBriefOutage = isOutage && nowMs - sinceMs < briefOutageMs;
     this.#update({ isStuck: true, ...(isBriefOutage && { isBriefOutage }) });
   }
 

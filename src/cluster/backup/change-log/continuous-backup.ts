@@ -202,7 +202,7 @@ export class ContinuousBackup {
       const stored = await this.storeLast(signal, owner);
       if (stored === null) return null;
       // S30: objects may have been deleted since this node opened the change log.
-      await requireUnbrokenLog(await this.#deps.open(), stored.snapshotId, { signal });
+      await requireUnbrokenLog(await this.#deps.open(), stored, { signal });
       return stored.revision;
     }
     const log = this.#createLog({ snapshotId, endpoint: owner.endpoint });

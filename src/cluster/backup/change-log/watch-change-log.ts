@@ -1,4 +1,5 @@
 import { defectOf } from '../../../../machines/backup/defects.ts';
+import type { StoredChanges } from '../../../../machines/backup/snapshot-facts.ts';
 import { isE2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
@@ -52,15 +53,16 @@ export async function watchChangeLog(
   }
 }
 
-/** Throws `ChangeLogEndedError` if a change log has lost its snapshot, or has a gap. */
+/** Throws `ChangeLogEndedError` if a change log has lost its snapshot, or any segment. */
 export async function requireUnbrokenLog(
   { catalogue, keys }: StoreView,
-  snapshotId: string,
+  { snapshotId, revision }: Pick<StoredChanges, 'snapshotId' | 'revision'>,
   { signal }: Bounds,
 ): Promise<void> {
   const record = requireBaseSnapshot(await catalogue.list({ signal }), snapshotId);
   const { breaks, end } = await listChangeLog(catalogue.store.objects, record, { keys, signal });
-  if (breaks.some(({ kind }) => kind === 'missing')) throw missingSegmentError(end.revision);
+  const hasGap = breaks.some(({ kind }) => kind === 'missing');
+  if (hasGap || end.revision < revision) throw missingSegmentError(end.revision);
 }
 
 /**

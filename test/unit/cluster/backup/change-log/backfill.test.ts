@@ -185,3 +185,13 @@ test('S30: a change log that has lost a segment is not reported as complete', as
   await store.objects.remove(segment ?? '', { signal });
   await expect(backup.storeNow(signal, owner)).rejects.toMatchObject({ restorableUpTo: 10 });
 });
+
+test('S30: a change log that has lost its last segment is not reported as complete', async () => {
+  const { store, first } = await behindSnapshot();
+  addDigest(store, first, 20);
+  const backup = await writerOf(store);
+  const owner = { lineage: 'oak', endpoint: etcdAt(25) };
+  expect(await backup.storeNow(signal, owner)).toBe(25);
+  await store.lose(store.segmentKey(first, 21));
+  await expect(backup.storeNow(signal, owner)).rejects.toMatchObject({ restorableUpTo: 20 });
+});
