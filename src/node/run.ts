@@ -342,7 +342,7 @@ const shutdownMessages = {
 async function openHost(config: NodeConfig, deps: RealHostDeps, owned: ResourceStack) {
   const host = await createRealHost(config, deps);
   owned.add(host.snapshots, (one) => one.close());
-  owned.add(host.disk.start(deps.clock, deps.log), stopWatch);
+  owned.add(host.disk.start(deps.clock, deps.log), (watch) => watch.stop());
   return host;
 }
 

@@ -21,6 +21,19 @@ export const lifecycleGuards: readonly Guard[] = [
     },
   },
   {
+    id: 'S1-hidden-before-stop',
+    rule: 'S1',
+    guard: 'a stopping node looks for a mount over its data once more',
+    prevents: 'A restart right after the mount restores an older backup, or starts empty.',
+    file: 'src/cluster/disk/disk-watch.ts',
+    find: 'Promise.race([this.#hiddenData.check(), ',
+    without: 'Promise.race([null, ',
+    caughtBy: {
+      file: 'test/unit/cluster/disk/hidden-data.test.ts',
+      test: 'S1: data is hidden only if a new mount shows another directory in its place',
+    },
+  },
+  {
     id: 'S7-declared-cluster',
     rule: 'S7',
     guard: 'no empty cluster is created with --cluster-exists',

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { neededFreeBytes } from '../../../machines/defrag/disk-space.ts';
@@ -6,6 +7,7 @@ import { databaseBytesIn } from '../../adapters/etcd/data-dir/database-size.ts';
 import { databaseSyncer } from '../../adapters/etcd/data-dir/database-sync.ts';
 import { leftoverRemover } from '../../adapters/etcd/data-dir/defrag-leftovers.ts';
 import type { Clock } from '../../base/clock/clock.ts';
+import { deadline } from '../../base/clock/deadline.ts';
 import { startPolling } from '../../base/clock/polling.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
 import { say } from '../../base/errors/say.ts';
@@ -15,6 +17,8 @@ import { freeBytesIn } from '../../base/preflight/free-space.ts';
 import type { HiddenDataWatch } from './hidden-data.ts';
 
 const checkEveryMs = 3_000;
+/** A hung disk delays e2d's exit by no more than this. */
+const lastCheckMs = 3_000;
 /** Only a warning depends on the WAL's disk. */
 const checksPerWalCheck = 5;
 
@@ -52,7 +56,7 @@ export class DiskWatch {
     void this.#syncDatabase?.();
   }
 
-  start(clock: Clock, log: Pick<Log, 'info' | 'warn'>): { readonly stop: () => void } {
+  start(clock: Clock, log: Pick<Log, 'info' | 'warn'>): { readonly stop: () => Promise<void> } {
     const removeLeftovers = leftoverRemover(this.#dataDir);
     const warnOnce = throttledLogger((message) => log.warn(message), clock);
     const syncIfReplaced = databaseSyncer(this.#dataDir);
@@ -82,7 +86,14 @@ export class DiskWatch {
       }
       return checkEveryMs;
     };
-    return startPolling(check, { clock, firstAfterMs: 0 });
+    const polling = startPolling(check, { clock, firstAfterMs: 0 });
+    return {
+      stop: async () => {
+        polling.stop();
+        // S1: a restart often follows a mount at once, and only this process knows what it hides.
+        await Promise.race([this.#hiddenData.check(), once(deadline(lastCheckMs), 'abort')]);
+      },
+    };
   }
 
   async #checkWalDisk(): Promise<string | null> {

@@ -24,6 +24,7 @@ export class HiddenDataWatch {
   readonly #read: MountReader;
   #used: UsedDirectory | null = null;
   #hiddenBy: string | null = null;
+  #recording = Promise.resolve();
 
   constructor(
     location: MarkerLocation,
@@ -50,10 +51,13 @@ export class HiddenDataWatch {
     const hiddenBy = this.#used && (await findHidingMount(this.#used, this.#read));
     if (hiddenBy !== this.#hiddenBy) {
       this.#hiddenBy = hiddenBy;
-      await this.#record();
+      this.#recording = this.#record();
+      await this.#recording;
       for (const warning of this.warnings())
         this.#log.error({ rule: 'S1' }, `An operator is needed: ${warning}.`);
     }
+    // e2d may exit after this check, while an earlier one is still writing the marker.
+    await this.#recording;
     return this.#finding();
   }
 

@@ -2,6 +2,8 @@ import { mkdir, mkdtemp, realpath, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { systemClock } from '../../../../src/base/clock/clock.ts';
+import { DiskWatch } from '../../../../src/cluster/disk/disk-watch.ts';
 import { HiddenDataWatch } from '../../../../src/cluster/disk/hidden-data.ts';
 import { readMachineMarker } from '../../../../src/cluster/disk/machine-marker.ts';
 
@@ -10,7 +12,7 @@ test('S1: data is hidden only if a new mount shows another directory in its plac
   onTestFinished(() => rm(root, { recursive: true }));
   const [dataDir, beneath] = [join(root, 'data'), join(root, 'beneath')];
   const location = { dataDir, env: { STATE_DIRECTORY: join(root, 'machine') } };
-  const log = { warn: vi.fn(), error: vi.fn() };
+  const log = { info: vi.fn(), warn: vi.fn(), error: vi.fn() };
   let disks = ['/', root];
   const watch = new HiddenDataWatch(location, log, async () => ({ disks }));
   const isHiddenWith = async (...points: string[]) => {
@@ -34,4 +36,10 @@ test('S1: data is hidden only if a new mount shows another directory in its plac
   await rename(beneath, dataDir);
   expect(await isHiddenWith(root)).toBe(false);
   expect(await readMachineMarker(location)).toMatchObject({ hiddenBy: null });
+
+  // e2d stops before its next periodic check.
+  await rename(dataDir, beneath);
+  disks = ['/', root, dataDir];
+  await new DiskWatch(dataDir, watch).start(systemClock, log).stop();
+  expect(await readMachineMarker(location)).toMatchObject({ hiddenBy: dataDir });
 });
