@@ -99,7 +99,7 @@ import {
   unusableCertificatesOf,
 } from './unusable-certificates.ts';
 import { ownQuorumVerdict, type VerdictInputs, verdictsOf } from './verdicts.ts';
-import { isWaitingForQuorum, waitingFor } from './waiting-for.ts';
+import { isWaitingForQuorum, retriesDamagedBackup, waitingFor } from './waiting-for.ts';
 import { plausiblePeersWithQuorum } from './witnesses.ts';
 
 /** The inputs of a status report besides the chart itself. */
@@ -195,7 +195,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
     waitingFor: waiting && renderAdvice(waiting, platformOf(process.env)),
     ...(isIdleSpare(context) && { isIdleSpare: true as const }),
     ...splitReport(context),
-    needsOperator: needsOperator(snapshot) || (waiting?.command ?? null) !== null,
+    needsOperator: needsOperator(snapshot) || asksForOperator(waiting),
     etcd,
     diskSpace: diskSpaceReport(context, inputs.diskFreeBytes ?? null),
     quorum: {
@@ -399,6 +399,10 @@ function restartAndCertificateWarnings({ context }: NodeSnapshot): readonly Stat
     ...warningsOfKind('restart', [restartWarning]),
     ...warningsOfKind('certificates', [fileWarning]),
   ];
+}
+
+function asksForOperator(wait: StatusReport['waitingFor']): boolean {
+  return wait !== null && (wait.command !== null || retriesDamagedBackup(wait));
 }
 
 /** S28: a member with a retired CA never catches up, so its wait needs a remedy. */

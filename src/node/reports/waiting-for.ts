@@ -46,6 +46,14 @@ export function isWaitingForQuorum(snapshot: NodeSnapshot): boolean {
   return waitBeforeQuorum(snapshot) === null && quorumWait(snapshot) !== null;
 }
 
+/** Tells whether a restore keeps retrying a backup that is damaged or cannot be opened. */
+export function retriesDamagedBackup(wait: WaitReport | null): boolean {
+  if (wait?.command !== null) return false;
+  return (wait.remedies ?? []).some(
+    (remedy) => remedy.kind === 'action' && remedy.action === 'choose-backup',
+  );
+}
+
 /** These waits take precedence over a loss of quorum. */
 function waitBeforeQuorum(snapshot: NodeSnapshot): WaitReport | null {
   return (
@@ -106,7 +114,7 @@ function failedUndoWait(snapshot: NodeSnapshot): WaitReport | null {
 
 /** Explains why a restore is not progressing: it waits for another node, or a step has failed. */
 function restoreWait(snapshot: NodeSnapshot): WaitReport | null {
-  const { planStep, fault, order, identity } = snapshot.context;
+  const { planStep, fault, order, identity, failedRestores } = snapshot.context;
   if (snapshot.matches({ active: { restoringFromSnapshot: 'faltering' } })) {
     const isDropped = order?.kind === 'goBack' && identity.plan === null;
     const next = isDropped ? 'the request is cancelled' : 'will be retried';
@@ -128,8 +136,9 @@ function restoreWait(snapshot: NodeSnapshot): WaitReport | null {
   const isFetching = (['choosing', 'fetchingAhead'] as const).some((step) =>
     snapshot.matches({ active: { restoringFromSnapshot: step } }),
   );
+  const isRetry = failedRestores > 0 && isBackupDamage(fault?.code ?? '');
   // With many segments to list, a node that waits for a missing one spends much of its time here.
-  if (isFetching && fault?.code.startsWith('E2D_CHAIN_')) {
+  if (isFetching && fault !== null && (isRetry || fault.code.startsWith('E2D_CHAIN_'))) {
     return {
       rule: 'S1',
       sentence: `checking the backup store again: ${fault.message}`,

@@ -1,3 +1,4 @@
+import { retriesDamagedBackup } from '../../node/reports/waiting-for.ts';
 import { durationMs, healAtMs } from './draw.ts';
 import { expectedMachines } from './health.ts';
 import { isOneHealthyCluster } from './repair.ts';
@@ -28,6 +29,10 @@ function outlookOf(world: World): keyof typeof settledMs | null {
   if (isOneHealthyCluster(world)) return 'healthy';
   const reports = expectedMachines(world).map((machine) => statusOf(machine));
   if (!reports.every((report) => report?.waitingFor)) return null;
-  if (reports.some((report) => report?.needsOperator)) return 'needs-operator';
+  // The next attempt of a restore may still succeed.
+  const isFinal = reports.some(
+    (report) => report?.needsOperator && !retriesDamagedBackup(report.waitingFor),
+  );
+  if (isFinal) return 'needs-operator';
   return reports.some((report) => report?.waitingFor?.remedies?.length) ? 'offers-remedy' : null;
 }

@@ -12,7 +12,7 @@ import {
 } from '../../../../src/node/reports/status.ts';
 import { verdictsOf } from '../../../../src/node/reports/verdicts.ts';
 import { member, peer, status, statuses } from '../../../support/builders.ts';
-import { ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
+import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
 
 function reportOf({ snapshot }: ChartRun, more: Partial<StatusInputs> = {}) {
   return statusReport(snapshot, {
@@ -176,4 +176,20 @@ test('the Next line does not depend on the wording of the report', () => {
   const report = reportOf(settledVoter());
   const reworded = { ...report, next: 'all is well', nextAction: null };
   expect(renderStatus(reworded, { colour: false })).not.toContain('Next:');
+});
+
+test.each([
+  ['E2D_CHAIN_BROKEN', true],
+  ['E2D_SNAPSHOT_KEY', true],
+  ['E2D_STORE_UNREACHABLE', false],
+] as const)('S28: while a restore retries after %s, needsOperator stays %s', (code, expected) => {
+  const run = new ChartRun()
+    .done('prepare', prepared({ store: 'snapshot' }))
+    .send({ type: 'gossip.changed', atMs: 0, peers: [peer('b'), peer('c')] })
+    .fails('chooseSnapshot', code);
+  expect(reportOf(run).needsOperator).toBe(expected);
+  expect(reportOf(run.elapse('restoreRetry')).needsOperator).toBe(expected);
+  run.send({ type: 'store.read', atMs: 0, reading: { fact: 'snapshot', sentence: 'one' } });
+  expect(run.running).toContain('chooseSnapshot');
+  expect(reportOf(run).needsOperator).toBe(expected);
 });
