@@ -130,10 +130,12 @@ function isUnstarted(entry: Member, { identity }: LifecycleFacts): boolean {
  * S33: a restored cluster whose backup is not the one this node would restore may be a copy. Or it
  * has replaced the original (S15), and wants this node as a spare. Only an operator knows.
  */
-function adviseIfCopy({ origin }: LifecycleFacts, { clusterId, record }: ReachableAnswer) {
-  if (record?.parent === undefined || origin === null || origin.lineage === record.lineage) {
-    return {};
-  }
+function adviseIfCopy({ origin, store }: LifecycleFacts, { clusterId, record }: ReachableAnswer) {
+  const mayHaveOtherBackup =
+    origin === null
+      ? store === 'ambiguous' || store === 'inDoubt'
+      : origin.lineage !== record?.lineage;
+  if (record?.parent === undefined || !mayHaveOtherBackup) return {};
   const text = words`If cluster ${clusterId} is a copy, and this node belongs to the original, give each cluster its own ${option('gossip-label')}. The original can then be restored.`;
   return { remedies: [takeAction('change-flags', text)] };
 }

@@ -6,9 +6,10 @@ const parent = { lineage: 'l1', snapshotId: 's1', revision: 9 };
 const restored = { lineage: 'l2', requiredSize: 3, parent };
 
 /** Decides for a node without data, next to a full cluster with this record. */
-const decideNextTo = (record, backupLineage: string | null) =>
+const decideNextTo = (record, backupLineage: string | null, store = 'snapshot') =>
   decideAdmission(
     lifecycleFacts({
+      store,
       origin:
         backupLineage === null ? null : { requiredSize: 3, lineage: backupLineage, voters: [] },
     }),
@@ -21,8 +22,12 @@ const decideNextTo = (record, backupLineage: string | null) =>
     },
   );
 
-test('S28: a spare of a cluster that may be a copy says how to get the original back', () => {
-  expect(decideNextTo(restored, 'l1')).toMatchObject({
+test.each([
+  ['snapshot', 'l1'],
+  ['ambiguous', null],
+  ['inDoubt', null],
+])('S28: a spare of a possible copy says how to get the original back (%s)', (store, lineage) => {
+  expect(decideNextTo(restored, lineage, store)).toMatchObject({
     kind: 'wait',
     rule: 'S11',
     remedies: [{ action: 'change-flags', text: expect.stringContaining('own --gossip-label') }],
