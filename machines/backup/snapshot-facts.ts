@@ -1,5 +1,5 @@
 import type { ControlCommand } from '../control-files/control-files.ts';
-import type { MemberId } from '../facts.ts';
+import type { Member, MemberId } from '../facts.ts';
 import type { CleanShutdown } from '../shutdown/facts.ts';
 import type { RestoreTestRecord, SnapshotRecord } from './snapshot-record.ts';
 
@@ -93,6 +93,8 @@ export interface TakenSnapshot {
    * versions.
    */
   readonly electorate?: string;
+  /** The same voters as a list. Absent in event logs before 0.5.0. */
+  readonly voters?: readonly Member[];
   readonly storedBytes: number;
   /** The size of its database. Absent in event logs of earlier versions. */
   readonly unpackedBytes?: number;

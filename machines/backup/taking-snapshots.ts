@@ -1,6 +1,6 @@
 import type { ErrorInfo } from '../facts.ts';
 import { ownStatus } from '../local-member/status.ts';
-import { votersKeyOf } from '../quorum.ts';
+import { isListedAt, votersKeyOf } from '../quorum.ts';
 import { backoffMs } from '../runtime/backoff.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import {
@@ -52,12 +52,19 @@ const idleLimitMs = 3_600_000;
 /**
  * A member that the latest snapshot does not list would not be missed after a total loss (S2). It
  * may have joined during the upload. Observations from before the snapshot do not count.
+ *
+ * A voter that is being replaced at its own address needs no snapshot until the promotion. That one
+ * would compete with the learner for the leader's disk, and delay the one that lists the new voter.
  */
 export function votersHaveChanged(context: BackupContext): boolean {
   const { observation, observedAtMs, backup } = context;
-  const { electorate, atMs } = backup.last ?? {};
+  const { electorate, voters = [], atMs } = backup.last ?? {};
   if (electorate === undefined || atMs === undefined || observation === null) return false;
-  return (observedAtMs ?? 0) > atMs && electorate !== votersKeyOf(observation.members);
+  const { members } = observation;
+  const beingReplaced = voters.filter(({ peerUrls }) =>
+    members.some((member) => member.learner && peerUrls.some((url) => isListedAt(member, url))),
+  );
+  return (observedAtMs ?? 0) > atMs && electorate !== votersKeyOf([...members, ...beingReplaced]);
 }
 
 const prunePauseMs = 3_600_000;

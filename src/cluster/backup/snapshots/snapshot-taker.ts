@@ -2,7 +2,7 @@ import type { TakenSnapshot } from '../../../../machines/backup/snapshot-facts.t
 import { snapshotsByLineage } from '../../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import { newestIfCurrent, storedLineageState } from '../../../../machines/backup/stored-lineage.ts';
-import { votersKeyOf } from '../../../../machines/quorum.ts';
+import { votersKeyOf, votersOf } from '../../../../machines/quorum.ts';
 import type { Clock } from '../../../base/clock/clock.ts';
 import type { SnapshotConfig } from '../../../base/config/node-config.ts';
 import type { ContinuousBackup } from '../change-log/continuous-backup.ts';
@@ -147,6 +147,7 @@ export class SnapshotTaker {
       revision,
       raftIndex,
       electorate: votersKeyOf(members),
+      voters: votersOf(members),
       storedBytes: stored.sizeBytes,
       unpackedBytes: content.sizeBytes,
       atMs: this.#deps.clock.nowMs(),

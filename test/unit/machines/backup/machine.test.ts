@@ -237,6 +237,22 @@ describe('snapshots', () => {
     expect(run.running).not.toContain('takeSnapshot');
   });
 
+  test.each([
+    ['is promoted', [member('b', { id: 'new' })]],
+    ['is removed', []],
+    ['moves', [member('c', { learner: true })]],
+  ])('S2: wait while a learner replaces a voter at its address, until it %s', (_, later) => {
+    const voters = [member('a'), member('b')];
+    const withOthers = (others) => ({ members: [member('a'), ...others], statuses: statuses('a') });
+    const run = leader().elapse('snapshotPause');
+    run.done('takeSnapshot', { ...taken, electorate: votersKeyOf(voters), voters });
+    run.done('thinStore', pruned);
+    run.send(observed(6, withOthers([member('b', { id: 'new', learner: true })])));
+    expect(run.running).not.toContain('takeSnapshot');
+    run.send(observed(7, withOthers(later)));
+    expect(run.running).toContain('takeSnapshot');
+  });
+
   test('are not taken before the node has settled, or without quorum', () => {
     const fresh = new ChartRun(nodeSettings)
       .done('prepare', prepared({ data: { kind: 'readable', member: null } }))
