@@ -11,6 +11,9 @@ let collect: NodeJS.GCFunction | undefined;
 /**
  * Call this for each chunk of a database. Such a stream creates large buffers but few objects, so
  * Node.js rarely collects its young objects, and scans the whole heap for every 10 MB instead.
+ *
+ * Only one stage of a stream may call it. With more frequent collections, buffers that are still in
+ * use survive two of them, and then stay until the whole heap is scanned.
  */
 export function noteSpentBuffer(bytes: number): void {
   bytesLeft -= bytes;

@@ -3,7 +3,8 @@
  * flight.
  */
 const blockBytes = 256 * 1024;
-const fullBytes = 2 * 1024 * 1024;
+/** Blocks that wait longer survive the young collections. HTTP/2's window buffers more anyway. */
+const fullBytes = 2 * blockBytes;
 
 export interface BlockQueueOptions {
   /** `onFull` tells the writer to pause, and `onDrain` to resume. */

@@ -1,5 +1,4 @@
 import { createHash, type Hash } from 'node:crypto';
-import { noteSpentBuffer } from '../../../base/files/spent-buffers.ts';
 
 /** Counts the bytes of a stream as they pass through, and by default also hashes them. */
 export class ByteCounter {
@@ -15,7 +14,6 @@ export class ByteCounter {
       this.#hash?.update(chunk);
       this.#count += chunk.length;
       yield chunk;
-      noteSpentBuffer(chunk.length);
     }
   }
 

@@ -4,7 +4,6 @@ import {
   emptySnapshotError,
   UnknownFormatError,
 } from '../../../base/errors/format-errors.ts';
-import { noteSpentBuffer } from '../../../base/files/spent-buffers.ts';
 import { boltHeaderBytes, hasBoltHeader, sectorBytes, trailerBytes } from './bolt.ts';
 
 export interface ContentSummary {
@@ -34,7 +33,6 @@ export class ContentCheck {
   add(chunk: Uint8Array): void {
     if (this.#start.length < boltHeaderBytes) this.#addStart(chunk);
     this.#bytes += chunk.length;
-    noteSpentBuffer(chunk.length);
     if (chunk.length < trailerBytes) {
       const joined = Buffer.concat([this.#tail, chunk]);
       const hashableBytes = Math.max(0, joined.length - trailerBytes);

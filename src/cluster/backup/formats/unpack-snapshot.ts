@@ -1,4 +1,5 @@
 import { corruptError } from '../../../base/errors/format-errors.ts';
+import { noteSpentBuffer } from '../../../base/files/spent-buffers.ts';
 import { withoutArchive } from './archives.ts';
 import { expectedDatabaseBytes, hasBoltHeader } from './bolt.ts';
 import { ByteCounter } from './byte-counter.ts';
@@ -99,6 +100,7 @@ async function unpackInto(
     check.add(chunk);
     if (check.bytes > layers.maxContentBytes) throw tooLargeError(layers.maxContentBytes);
     await file.write(chunk);
+    noteSpentBuffer(chunk.length);
     onProgress?.(counter.count);
   }
   const storedSha256 = hashed ? counter.sha256() : null;

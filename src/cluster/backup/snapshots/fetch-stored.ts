@@ -1,6 +1,7 @@
 import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import { corruptError } from '../../../base/errors/format-errors.ts';
+import { noteSpentBuffer } from '../../../base/files/spent-buffers.ts';
 import { ByteCounter } from '../formats/byte-counter.ts';
 import { PrivateFile } from '../formats/private-file.ts';
 import type { OpenSnapshots } from '../open-snapshots.ts';
@@ -67,6 +68,7 @@ export async function* checkedStoredChunks(
   for await (const chunk of counter.of(await readStored(entry, snapshots, { signal }))) {
     signal.throwIfAborted();
     yield chunk;
+    noteSpentBuffer(chunk.length);
     onProgress?.(counter.count);
   }
   const [storedBytes, storedSha256] = [counter.count, counter.sha256()];

@@ -19,6 +19,7 @@ import type { Timers } from '../../../base/clock/clock.ts';
 import { anySignal, deadline } from '../../../base/clock/deadline.ts';
 import type { E2dError } from '../../../base/errors/e2d-error.ts';
 import { corruptError } from '../../../base/errors/format-errors.ts';
+import { noteSpentBuffer } from '../../../base/files/spent-buffers.ts';
 import type { ScanDatabase } from '../digests/scan-database.ts';
 import { sealProof } from '../digests/sealed-proof.ts';
 import { ByteCounter } from '../formats/byte-counter.ts';
@@ -218,7 +219,10 @@ async function readBack(
   const stored = withProgress(await store.objects.read(dataKey(id), context.bounds), (doneBytes) =>
     onProgress?.({ phase: 'checking', doneBytes, totalBytes: storedBytes }),
   );
-  for await (const _ of counter.of(stored)) context.bounds.signal.throwIfAborted();
+  for await (const chunk of counter.of(stored)) {
+    context.bounds.signal.throwIfAborted();
+    noteSpentBuffer(chunk.length);
+  }
   if (counter.count !== storedBytes) {
     throw corruptError(`${storedBytes} bytes were written, but ${counter.count} were read back`);
   }
