@@ -10,7 +10,7 @@ import { tracedE2d } from './traced-e2d.ts';
 export const backupDelaySeconds = 5;
 
 /** Starts a server that prints its URLs. In this process, it would delay the measured writes. */
-async function startServer(script: string, args: readonly string[] = []) {
+async function startServer(script: string, args: readonly string[]) {
   const argv = ['--import', 'tsx', join(import.meta.dirname, '..', script), ...args];
   const child = spawn(process.execPath, argv, { stdio: ['pipe', 'pipe', 'inherit'] });
   const exited = once(child, 'exit');
@@ -30,7 +30,8 @@ export function startProxies(roundTripMs: number, urls: readonly string[]) {
 
 /** Starts an empty S3 mock, and returns an e2d command that writes encrypted backups to it. */
 export async function startStore(roundTripMs: number) {
-  const s3 = await startServer('s3-process.ts');
+  const caFile = join(tmpdir(), 's3-ca.crt');
+  const s3 = await startServer('s3-process.ts', [caFile]);
   const proxy = roundTripMs === 0 ? null : await startProxies(roundTripMs, [s3.urls]);
   const keyFile = join(tmpdir(), 'backup.key');
   writeFileSync(keyFile, randomBytes(32), { mode: 0o600 });
@@ -38,6 +39,7 @@ export async function startStore(roundTripMs: number) {
     AWS_EC2_METADATA_DISABLED: 'true',
     E2D_SNAPSHOT_BACKUP_URL: 's3://bench/e2d/',
     E2D_S3_ENDPOINT: (proxy ?? s3).urls,
+    E2D_S3_CA_CERT: caFile,
     E2D_S3_REGION: 'us-east-1',
     E2D_AWS_ACCESS_KEY: 'bench',
     E2D_AWS_SECRET_KEY: 'bench-secret',
