@@ -16,6 +16,7 @@ import { isAlreadyExistsError } from '../../adapters/object-stores/store-error.t
 import type { Clock } from '../../base/clock/clock.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
 import { isEnvironmentError } from '../../base/errors/environment-error.ts';
+import { withSteadyWriteback } from '../../base/files/steady-writeback.ts';
 import { BrokenChangeLogError } from '../backup/change-log/segments/change-log-errors.ts';
 import { estimateUnpackedBytes } from '../backup/change-log/unpacked-size.ts';
 import { DigestError } from '../backup/digests/digest-error.ts';
@@ -63,7 +64,7 @@ export async function restoreTestEntry(
 ): Promise<RestoreTestRecord> {
   if (needsNewerEtcd(entry, deps.binaries.version)) refuseNewerSnapshot(entry, deps.binaries);
   await requireRestoreTestSpace(entry, deps.workDir);
-  const restoreTest = await testWithFallback(entry, deps);
+  const restoreTest = await withSteadyWriteback(deps.workDir, testWithFallback(entry, deps));
   // The latest result wins, so an inconclusive test must not clear an earlier failure.
   const keepsEarlierFailure = restoreTest.outcome === 'inconclusive' && defectOf(entry) !== null;
   if (entry.kind === 'e2d' && !keepsEarlierFailure)
