@@ -17,14 +17,12 @@ export async function* inflate(reader: ChunkReader): AsyncGenerator<Uint8Array> 
     const block = storedBlock(await reader.peek(5));
     if (block === null) return yield* inflateBlocks(reader, window);
     await reader.take(5);
-    let remainingBytes = block.length;
-    for await (const part of reader.upTo(remainingBytes)) {
-      remainingBytes -= part.length;
-      const joined = part.length < windowBytes ? Buffer.concat([window, part]) : part;
-      window = joined.subarray(-windowBytes);
-      yield part;
-    }
-    if (remainingBytes > 0) throw corruptError('its gzip stream is truncated');
+    // TLS delivers small chunks, and each of them would need a copy of the window.
+    const bytes = await reader.take(block.length);
+    const joined = bytes.length < windowBytes ? Buffer.concat([window, bytes]) : bytes;
+    window = joined.subarray(-windowBytes);
+    if (bytes.length > 0) yield bytes;
+    if (bytes.length < block.length) throw corruptError('its gzip stream is truncated');
     if (block.isLast) return;
   }
 }
