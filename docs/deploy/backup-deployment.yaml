@@ -39,7 +39,7 @@ spec:
           readinessProbe:
             httpGet: { path: /readyz, port: http }
           resources:
-            requests: { cpu: 50m, memory: 192Mi }
+            requests: { cpu: 50m, memory: 256Mi }
           securityContext:
             runAsNonRoot: true
             runAsUser: 1000
@@ -52,7 +52,7 @@ spec:
             - { name: tmp, mountPath: /tmp }
             - { name: keys, mountPath: /keys, readOnly: true }
       volumes:
-        # Restore tests need twice the size of the database here. Nothing has to outlive the pod.
+        # For restore tests: docs/operations/sizing.md. Nothing has to outlive the pod.
         - name: scratch
           emptyDir: {}
         # Commands such as "e2d snapshot diff" unpack a snapshot here.

@@ -23,6 +23,7 @@ config: {}
 
 # Kubernetes rejects changes to these two sections. To enlarge volumes: docs/helm/full-volume.md.
 persistence:
+  # Enough for a database of 1 GB: docs/operations/sizing.md.
   size: 8Gi
   # Empty selects the default storage class.
   storageClass: ""
@@ -124,9 +125,8 @@ prometheusRule:
   enabled: false
   labels: {}
 
-# A memory limit that is too low kills etcd. Allow 256Mi plus twice the size of the database.
-# Measured: 138Mi when idle and empty, and 456Mi during a restore test of a 121Mi database.
-# bench/README.md has the method. Large values, large reads and many watchers need more.
+# Enough for a database of 100 MB: docs/operations/sizing.md. A memory limit that is too low kills
+# etcd.
 resources:
   requests: { cpu: 250m, memory: 512Mi }
 
