@@ -136,7 +136,7 @@ function adviseIfCopy({ origin, store }: LifecycleFacts, { clusterId, record }: 
       ? store === 'ambiguous' || store === 'inDoubt'
       : origin.lineage !== record?.lineage;
   if (record?.parent === undefined || !mayHaveOtherBackup) return {};
-  const text = words`If cluster ${clusterId} is a copy, and this node belongs to the original, give each cluster its own ${option('gossip-label')}. The original can then be restored.`;
+  const text = words`If cluster ${clusterId} is a copy, and this node belongs to the original, give each cluster its own ${option('gossip-label')}. The original can then be restored, but you may have to choose its backup.`;
   return { remedies: [takeAction('change-flags', text)] };
 }
 
