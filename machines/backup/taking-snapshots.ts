@@ -55,6 +55,7 @@ const idleLimitMs = 3_600_000;
  *
  * A voter that is being replaced at its own address needs no snapshot until the promotion. That one
  * would compete with the learner for the leader's disk, and delay the one that lists the new voter.
+ * Until then, a restore may wait for the removed voter, which is safe.
  */
 export function votersHaveChanged(context: BackupContext): boolean {
   const { observation, observedAtMs, backup } = context;

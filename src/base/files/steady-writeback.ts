@@ -14,7 +14,7 @@ export function withSteadyWriteback<T>(directory: string, work: Promise<T>): Pro
   const timer = setInterval(async () => {
     if (isSyncing) return;
     isSyncing = true;
-    // Files come and go, and their writers report a failing disk.
+    // Files come and go. A writer that needs a durable file syncs it, and sees the error.
     await syncLargeFiles(directory).catch(() => undefined);
     isSyncing = false;
   }, syncEveryMs);

@@ -9,6 +9,7 @@ import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts
 import { readDataEnd } from '../../adapters/etcd/data-dir/data-end.ts';
 import { readOwner } from '../../adapters/etcd/data-dir/wal-owner.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { noteSpentBuffer } from '../../base/files/spent-buffers.ts';
 import { ByteCounter } from '../backup/formats/byte-counter.ts';
 import { BackupReader, type RestoreRequester } from '../backup/listing/backup-reader.ts';
 import type { SnapshotSelection } from '../backup/listing/read-store.ts';
@@ -120,7 +121,10 @@ function throwUnusableData(cause: unknown): never {
 
 async function hashOf(path: string, signal: AbortSignal): Promise<string> {
   const counter = new ByteCounter();
-  for await (const _ of counter.of(createReadStream(path))) signal.throwIfAborted();
+  for await (const chunk of counter.of(createReadStream(path))) {
+    signal.throwIfAborted();
+    noteSpentBuffer(chunk.length);
+  }
   return counter.sha256();
 }
 

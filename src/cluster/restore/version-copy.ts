@@ -15,6 +15,7 @@ import { readClusterRecord } from '../../adapters/etcd/e2d-keys/cluster-record.t
 import type { Clock } from '../../base/clock/clock.ts';
 import { e2dVersion } from '../../base/config/e2d-version.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { noteSpentBuffer } from '../../base/files/spent-buffers.ts';
 import { ContentCheck } from '../backup/formats/content-check.ts';
 import type { StoreMemory } from '../backup/listing/store-memory.ts';
 import { snapshotSourceOf } from '../backup/snapshots/member-snapshot-source.ts';
@@ -157,6 +158,7 @@ async function* withTrailer(file: string): AsyncGenerator<Uint8Array> {
   for await (const chunk of createReadStream(file, { highWaterMark: 2 ** 20 })) {
     check.add(chunk);
     yield chunk;
+    noteSpentBuffer(chunk.length);
   }
   yield Buffer.from(check.finish().contentSha256, 'hex');
 }
