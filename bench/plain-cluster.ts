@@ -15,7 +15,7 @@ import { findNodeWithRole } from './roles.ts';
 
 const run = promisify(execFile);
 /** Enough for a database of several GB. */
-export const withinMs = 1_800_000;
+export const withinMs = 7_200_000;
 
 /** How etcd joins: `new` with the initial members, or `existing` with the current members. */
 export interface Join {

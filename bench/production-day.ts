@@ -17,8 +17,10 @@ import { phaseNames, readResults, saveResult, sideNames } from './production-day
 import { printReport } from './production-day/verdicts.ts';
 
 const sides = { etcd: plainEtcd, backup: backedUpEtcd, run: managedEtcd };
-/** The filled database, four stored snapshots, and two copies on each restoring member. */
-const databaseCopies = 11;
+/** The filled database, two stored snapshots, and two copies on each restoring member. */
+const databaseCopies = 9;
+/** On average, for further snapshots and the growth of the database. */
+const copiesPerPhase = 0.75;
 const walMegabytes = 2_000;
 
 const { values } = parseArgs({
@@ -54,7 +56,8 @@ async function measure(): Promise<void> {
   const { dir, megabytes, runs } = options;
   if (process.env['E2D_ETCD_BIN_DIR'] === undefined) throw new Error('Set E2D_ETCD_BIN_DIR.');
   mkdirSync(dir, { recursive: true });
-  const neededMb = databaseCopies * megabytes + walMegabytes;
+  const copies = databaseCopies + copiesPerPhase * options.phases.length;
+  const neededMb = copies * megabytes + walMegabytes;
   if (((await freeBytesIn(dir)) ?? Infinity) < neededMb * 1e6)
     throw new Error(`${dir} needs ${neededMb} MB of free disk space.`);
   const work = mkdtempSync(join(dir, 'work-'));

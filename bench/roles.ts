@@ -16,6 +16,6 @@ export async function findNodeWithRole<Node extends { readonly gateway: EtcdGate
         return (status?.leaderId === status?.memberId) === (role === 'leader');
       });
     },
-    { what: `there is a ${role}`, withinMs: 30_000 },
+    { what: `there is a ${role}`, withinMs: 300_000 },
   );
 }

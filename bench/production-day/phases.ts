@@ -1,8 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
+import { waitUntil } from '../../test/support/wait-until.ts';
 import { secondsOf } from '../compare.ts';
 import { flushDisk } from '../digest-database.ts';
+import { withinMs } from '../plain-cluster.ts';
 import { findNodeWithRole } from '../roles.ts';
 import { awaitBackup, awaitVerified, longestLagSeconds, takePeakMb } from './backup-watch.ts';
 import { keyAt, keyCountOf } from './database.ts';
@@ -112,10 +114,8 @@ function hasE2d(side: Side): boolean {
 
 async function requireRestored({ members }: Side, filledKey: string, marker: string | undefined) {
   for (const { gateway } of members) {
-    const [[filled], [last]] = await Promise.all([
-      gateway.list(filledKey),
-      gateway.list('/marker'),
-    ]);
+    const read = () => Promise.all([gateway.list(filledKey), gateway.list('/marker')]);
+    const [[filled], [last]] = await waitUntil(read, { what: 'a member answers', withinMs });
     if (filled === undefined || last?.value !== marker)
       throw new Error(`${gateway.endpoint} lacks the restored keys.`);
   }

@@ -113,6 +113,8 @@ function rejectRequest(
 
 function closeConnection(socket: Socket, gracefully: boolean): void {
   if (gracefully) socket.end();
+  // A TLS socket cannot be reset.
+  else if ('encrypted' in socket) socket.destroy();
   else socket.resetAndDestroy();
 }
 
