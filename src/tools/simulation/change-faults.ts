@@ -62,7 +62,7 @@ export const changeFaults: Readonly<Record<ChangeKind, Inject>> = {
     store.damagedSegments.add(key);
     if (strength < 0.5) return noop;
     return () => {
-      store.put(key, body);
+      store.putOnShare(key, body);
       if (!body.isCut && !body.isForeign) store.damagedSegments.delete(key);
     };
   }),

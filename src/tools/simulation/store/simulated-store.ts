@@ -213,6 +213,12 @@ export class SimulatedStore {
     this.changed();
   }
 
+  /** Like `put`, but reaches the share even while it is unmounted. */
+  putOnShare(key: string, body: StoredBody): void {
+    (this.isMounted ? this.#objects : this.#hiddenObjects).set(key, body);
+    this.changed();
+  }
+
   /** Removes an object directly, like `put`. */
   lose(key: string): void {
     this.#objects.delete(key);
