@@ -25,7 +25,7 @@ export interface OwnProbe {
   readonly uploadsSnapshot?: true;
   /** The backup store shows that a restore test should already have run. */
   readonly restoreTestIsLate?: true;
-  /** This node's latest snapshot, if a successful listing of the backup store lacks it. */
+  /** This node's latest snapshot, if a successful listing shows it missing or damaged. */
   readonly missingSnapshotId?: string;
   /** The backup store shows another cluster, which has not been told that this one runs (S33). */
   readonly aliveRecordsDue?: DueAliveRecords;

@@ -45,7 +45,7 @@ import type { OpenSnapshots } from './open-snapshots.ts';
 import { BackupHealth } from './reports/backup-health.ts';
 import { restoreTestStatus } from './reports/restore-test-status.ts';
 import { SnapshotProgress } from './reports/snapshot-progress.ts';
-import type { BackupInputs } from './reports/snapshot-status.ts';
+import { type BackupInputs, snapshotState } from './reports/snapshot-status.ts';
 import { StoreWaits } from './reports/store-waits.ts';
 import { pruneStore } from './retention/prune.ts';
 import { writeAliveRecords } from './shared-store-watch.ts';
@@ -154,11 +154,18 @@ export class StoreManager implements SnapshotManager {
 
   /** Called on each step of the chart. Returns what is to be logged about the backup. */
   noteStep(snapshot: NodeSnapshot): readonly LogEvent[] {
+    this.expectLastSnapshot(snapshot);
     return [
       ...this.#waits.logEvents(),
       ...this.#progress.logEvents(),
       ...this.health.noteStep(snapshot),
     ];
+  }
+
+  /** The part of `noteStep` that affects decisions: the writer's snapshot must stay usable. */
+  expectLastSnapshot(snapshot: NodeSnapshot): void {
+    const { last } = snapshot.context.backup;
+    this.#watch.expectSnapshot(last && snapshotState(snapshot) !== 'idle' ? last.id : null);
   }
 
   statusInputs(context: NodeContext): BackupInputs & { readonly storeAges: StoreAges } {

@@ -22,7 +22,8 @@ import type { ContinuityWatch } from './change-log/continuity-watch.ts';
 import type { ListedVerification } from './change-log/listed-proofs.ts';
 import { proofOfSnapshot } from './digests/stored-proofs.ts';
 import type { Listing } from './listing/read-catalogue.ts';
-import type { StoreView } from './open-snapshots.ts';
+import { snapshotLoss } from './listing/snapshot-loss.ts';
+import type { OpenSnapshots, StoreView } from './open-snapshots.ts';
 import {
   failedRestoreTestWarning,
   isRestoreTestLate,
@@ -105,7 +106,7 @@ interface StoreWatchDeps extends ClusterProbes {
 }
 
 interface WatchedStore {
-  readonly open: () => Promise<StoreView>;
+  readonly open: () => Promise<OpenSnapshots>;
   readonly continuity?: ContinuityWatch;
   readonly onGap?: (gap: ChangeLogGap) => void;
   /** Records the newest snapshot on this machine. */
@@ -153,11 +154,13 @@ export class StoreWatch {
   #isTestLate = false;
   #expectedId: string | null = null;
   #missingId: string | null = null;
+  #recordReadMs: number;
 
   constructor(deps: StoreWatchDeps, store: WatchedStore) {
     this.#deps = deps;
     this.#store = store;
     this.#startedMs = deps.clock.nowMs();
+    this.#recordReadMs = this.#startedMs;
     this.sharing = new SharedStoreWatch(deps.clock);
     const { intervalMs, backupDelayMs } = deps.config;
     this.#arrivals = new SnapshotArrivalWatch(Math.max(intervalMs, backupDelayMs ?? 0));
@@ -180,7 +183,7 @@ export class StoreWatch {
     return this.#isTestLate;
   }
 
-  /** The expected snapshot, if the last successful listing lacked it. Otherwise null. */
+  /** The expected snapshot, if the last successful listing showed it lost. Otherwise null. */
   get missingSnapshotId(): string | null {
     return this.#missingId;
   }
@@ -288,12 +291,18 @@ export class StoreWatch {
     const expectedId = this.#expectedId;
     this.#isListingStale = false;
     const store = await this.#store.open();
-    const { catalogue } = store;
+    const { catalogue, keys } = store;
+    // A restore has no cache, so it would find a record that was damaged since the first read.
+    if (expectedId !== null && startedMs - this.#recordReadMs >= maxCheckIntervalMs) {
+      this.#recordReadMs = startedMs;
+      catalogue.invalidateRecord(expectedId);
+    }
     const latest = await catalogue.list({ signal, isLatestEnough: true });
     // After a wrong clock, only a full listing shows a new snapshot that sorts among the old ones.
-    const isSuspected = expectedId !== this.#missingId && lacksSnapshot(latest, expectedId);
+    const isSuspected =
+      expectedId !== this.#missingId && snapshotLoss(expectedId, latest, keys) !== null;
     const listing = isSuspected ? await catalogue.list({ signal }) : latest;
-    this.#noteMissing(lacksSnapshot(listing, expectedId) ? expectedId : null);
+    this.#noteMissing(expectedId, snapshotLoss(expectedId, listing, keys));
     const { entries, unknown } = listing;
     const lineage = await this.#deps.lineage();
     if (lineage === null) return;
@@ -329,11 +338,11 @@ export class StoreWatch {
     if (olderGap) this.#store.onGap?.(olderGap);
   }
 
-  #noteMissing(id: string | null): void {
+  #noteMissing(id: string | null, loss: string | null): void {
     // Retention may remove a snapshot as soon as it has a successor.
-    const missingId = id === this.#expectedId ? id : null;
+    const missingId = loss !== null && id === this.#expectedId ? id : null;
     if (missingId !== null && missingId !== this.#missingId) {
-      this.#deps.onProblem(`Snapshot ${id} is missing from the backup store. e2d will replace it.`);
+      this.#deps.onProblem(`Snapshot ${id} ${loss}. e2d will replace it.`);
     }
     this.#missingId = missingId;
   }
@@ -354,10 +363,6 @@ export class StoreWatch {
       if (!known.includes(other.lineage)) this.#deps.onOtherCluster?.(other.warning);
     }
   }
-}
-
-function lacksSnapshot({ names }: Listing, id: string | null): boolean {
-  return id !== null && !names.includes(id);
 }
 
 function restorePointsOf(

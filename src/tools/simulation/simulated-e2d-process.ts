@@ -88,6 +88,7 @@ export class SimulatedE2dProcess implements E2dProcess {
       toErrorInfo,
       record: (entry) => {
         this.#record(entry);
+        this.host.snapshots?.expectLastSnapshot(entry.snapshot);
         if (machine.resultsTwice) this.#duplicateResult(entry);
         onStep(entry);
       },

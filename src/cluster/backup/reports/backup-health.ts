@@ -37,7 +37,7 @@ type UploadedPoint = ObservedRevision & Pick<RestorePoint, 'snapshotId'>;
 
 type Point = Omit<RestorePoint, 'coveredMs'> & Partial<RestorePoint>;
 
-type StoreReads = Pick<StoreWatch, 'restorePoints' | 'readOften' | 'failure' | 'expectSnapshot'>;
+type StoreReads = Pick<StoreWatch, 'restorePoints' | 'readOften' | 'failure'>;
 
 /** One slow probe does not make the backup's state unknown. It only makes the verdict older. */
 const missedProbeMs = 5_000;
@@ -82,7 +82,6 @@ export class BackupHealth {
     this.#lineage = context.identity.lineage;
     const isBackupWriter = snapshotState(snapshot) !== 'idle';
     this.#writerSinceMs = isBackupWriter ? (this.#writerSinceMs ?? nowMs) : null;
-    this.#store.expectSnapshot(isBackupWriter ? (context.backup.last?.id ?? null) : null);
     const { followed } = context.changes ?? {};
     if (followed?.waits === false && followed.revision > 0) {
       this.#followed = {

@@ -136,6 +136,7 @@ export class BackupProcess implements StoreProcess {
 
   #record(entry: DriverEntry): void {
     this.entries.push(entry);
+    this.#parts.backup.expectLastSnapshot(entry.snapshot);
     this.machine.world.trace.stepped(this, entry);
     const { current } = this.#parts.source;
     const cluster = current && this.#clusters.get(current.endpoint);

@@ -98,3 +98,42 @@ test('S24: reports the expected snapshot as missing, but only after a successful
   expect(watch.missingSnapshotId).toBe(id);
   expect(problems).toEqual([expect.stringContaining(`${id} is missing`)]);
 });
+
+const intact = buildEntry({ revision: 200 });
+const withOtherKey = { ...intact, record: { ...intact.record, encryptionKeyId: 'other' } };
+
+test.each([
+  ['is truncated', { entries: [{ ...intact, storedBytes: 1 }] }, intact.id],
+  ['names another key', { entries: [withOtherKey] }, intact.id],
+  ['has a broken record', { unknown: [{ id: intact.id, isBroken: true }] }, intact.id],
+  ['cannot be read now', { unknown: [{ id: intact.id, isBroken: false }] }, null],
+  ['is intact', { entries: [intact] }, null],
+])('S24: reads the expected snapshot again, and judges one that %s', async (_, later, lostId) => {
+  let [nowMs, rereads] = [0, 0];
+  const catalogue = {
+    invalidateRecord() {
+      rereads += 1;
+    },
+    async list() {
+      nowMs += 20_000;
+      const found = rereads === 0 ? { entries: [intact] } : later;
+      return { names: [intact.id], entries: [], unknown: [], ...found };
+    },
+  };
+  const watch = new StoreWatch(
+    {
+      config: { backupDelayMs: null, intervalMs: 60_000 },
+      clock: { ...immediateClock, nowMs: () => nowMs },
+      lineage: async () => null,
+      revision: async () => 200,
+      onProblem: () => undefined,
+    },
+    { open: async () => ({ catalogue, keys: [] }), remember: async () => undefined },
+  );
+  onTestFinished(() => watch.stop());
+  watch.expectSnapshot(intact.id);
+  watch.readOften(true);
+  watch.begin();
+  await expect.poll(() => rereads, { timeout: 30_000 }).toBeGreaterThan(1);
+  expect(watch.missingSnapshotId).toBe(lostId);
+});

@@ -22,7 +22,6 @@ function node({ leaderId = 'ma', snapshots = continuous as SnapshotSettings } = 
   const clock = { nowMs: () => nowMs, wallTime: () => new Date(nowMs) };
   const readOften = vi.fn();
   const health = new BackupHealth(clock, {
-    expectSnapshot: () => undefined,
     restorePoints: () => read,
     readOften,
     failure: () => failure,
