@@ -24,7 +24,7 @@ export function replacementReason(context: BackupView): 'restoreTest' | 'changeL
   const { followed } = context.changes ?? {};
   if (last === null) return null;
   if (proof?.snapshotId === last.id && proof.outcome === 'failed') return 'restoreTest';
-  // S24: a deleted snapshot is replaced as quickly as a broken change log, even if there is none.
+  // S24: a lost snapshot is replaced as quickly as a broken change log, even if there is none.
   if (context.probe?.missingSnapshotId === last.id) return 'changeLog';
   const usersChanged = followed?.snapshotId === last.id && followed.usersChanged === true;
   return usersChanged || whyChangeLogEnded(context) !== null ? 'changeLog' : null;

@@ -295,7 +295,7 @@ export class StoreWatch {
     // A restore has no cache, so it would find a record that was damaged since the first read.
     if (expectedId !== null && startedMs - this.#recordReadMs >= maxCheckIntervalMs) {
       this.#recordReadMs = startedMs;
-      catalogue.invalidateRecord(expectedId);
+      await catalogue.refreshRecord(expectedId, { signal });
     }
     const latest = await catalogue.list({ signal, isLatestEnough: true });
     // After a wrong clock, only a full listing shows a new snapshot that sorts among the old ones.

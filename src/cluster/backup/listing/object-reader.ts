@@ -70,6 +70,13 @@ export class ObjectReader<Value> {
     }
   }
 
+  /** Reads an object again. If it cannot be read now, its cached content stays. */
+  async refresh(key: string, bounds: Bounds): Promise<void> {
+    const result = await this.#fetch(key, bounds);
+    if (result.ok) this.#cache.set(key, result);
+    else if (result.isBroken) this.#cache.delete(key);
+  }
+
   forget(key: string): void {
     this.#cache.delete(key);
   }

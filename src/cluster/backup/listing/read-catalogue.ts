@@ -232,6 +232,11 @@ export class Catalogue {
     this.#records.forget(`${id}/${RECORD_FILE}`);
   }
 
+  /** Like `invalidateRecord`, but a denied read changes nothing. */
+  refreshRecord(id: string, bounds: Bounds): Promise<void> {
+    return this.#records.refresh(`${id}/${RECORD_FILE}`, bounds);
+  }
+
   /** Reads only the marker, and checks that this is the expected backup store. */
   async mark(bounds: Bounds): Promise<Listing['mark']> {
     return (

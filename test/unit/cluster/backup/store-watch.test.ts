@@ -106,18 +106,20 @@ test.each([
   ['is truncated', { entries: [{ ...intact, storedBytes: 1 }] }, intact.id],
   ['names another key', { entries: [withOtherKey] }, intact.id],
   ['has a broken record', { unknown: [{ id: intact.id, isBroken: true }] }, intact.id],
+  ['lost its record', { entries: [{ id: intact.id, kind: 'etcd-manager' }] }, intact.id],
+  ['lost all metadata', { unfinished: [{ id: intact.id }] }, intact.id],
   ['cannot be read now', { unknown: [{ id: intact.id, isBroken: false }] }, null],
   ['is intact', { entries: [intact] }, null],
 ])('S24: reads the expected snapshot again, and judges one that %s', async (_, later, lostId) => {
   let [nowMs, rereads] = [0, 0];
   const catalogue = {
-    invalidateRecord() {
+    refreshRecord() {
       rereads += 1;
     },
     async list() {
       nowMs += 20_000;
       const found = rereads === 0 ? { entries: [intact] } : later;
-      return { names: [intact.id], entries: [], unknown: [], ...found };
+      return { names: [intact.id], entries: [], unknown: [], unfinished: [], ...found };
     },
   };
   const watch = new StoreWatch(

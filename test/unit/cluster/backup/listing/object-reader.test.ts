@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { z } from 'zod';
+import { E2dError } from '../../../../../src/base/errors/e2d-error.ts';
 import { ObjectReader } from '../../../../../src/cluster/backup/listing/object-reader.ts';
 import { MemoryStore } from '../../../../support/memory-store.ts';
 
@@ -62,4 +63,19 @@ test('a read failure is temporary and affects only that object', async () => {
     code: 'E2D_STORE_UNREACHABLE',
   });
   expect(await reader.read(object, bounds)).toMatchObject({ ok: true });
+});
+
+test('a refresh notices changes and damage, but a denied one keeps the cached content', async () => {
+  const { store, reader } = readerOf('{"name":"oak"}');
+  const refreshed = async (text: string) => {
+    store.put('a', text);
+    await reader.refresh('a', bounds);
+    return reader.read({ key: 'a', sizeBytes: 14 }, bounds);
+  };
+  await refreshed('{"name":"oak"}');
+  expect(await refreshed('{"name":"elm"}')).toMatchObject({ value: { name: 'elm' } });
+  const denied = new E2dError('Denied.', { code: 'E2D_STORE_DENIED' });
+  vi.spyOn(store, 'read').mockRejectedValueOnce(denied);
+  expect(await refreshed('{')).toMatchObject({ value: { name: 'elm' } });
+  expect(await refreshed('{')).toMatchObject({ isBroken: true });
 });
