@@ -29,7 +29,7 @@ export const nodeActors = {
 
   observePeers: observer('Listens to the other nodes in gossip, and watches the gossip key file.'),
   observeLoop: observer('Detects stalls of the e2d process itself.'),
-  /** Data that etcd has rejected is also read in full, once. */
+  /** Data that etcd has rejected is also read in full, once, and so is an older copy. */
   surveyHost: observer<{ readonly isRejected: true } | null>(
     'Checks this node’s disks repeatedly until a path is chosen.',
   ),

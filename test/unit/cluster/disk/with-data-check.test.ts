@@ -21,3 +21,18 @@ test('S1: a failed check is repeated with back-off until it succeeds', async () 
   expect(seconds).toEqual([0, 1, 3, 7, 15, 31, 63, 123, 183]);
   expect(seen).toEqual(['pending', 'EMFILE', result]);
 });
+
+const oldCopy = { kind: 'readable', member: null, reached: 9 };
+
+test.each([
+  ['a damaged old copy', { data: oldCopy }, 'database', ['readable', 'unreadable']],
+  ['an intact old copy', { data: oldCopy }, null, ['readable']],
+  ['a copy that may be in use', { data: oldCopy, occupied: 'taken' }, 'database', ['readable']],
+  ['current data', { data: { kind: 'readable', member: null } }, 'database', ['readable']],
+])('S28: reports %s, which etcd has not opened', async (_, survey, damaged, kinds) => {
+  const host = { checkData: async () => ({ damaged, problem: 'x' }) };
+  const seen: string[] = [];
+  const checks$ = withCheck$(hostCheck(survey), { host, scheduler: asyncScheduler }, false);
+  await checks$.forEach(({ data }) => void seen.push(data.kind));
+  expect(seen).toEqual(kinds);
+});
