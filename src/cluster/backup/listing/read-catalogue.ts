@@ -36,6 +36,7 @@ import {
   metaKey,
   parseTestMarkerKey,
   RECORD_FILE,
+  recordKey,
   type TestMarker,
   UPLOAD_MARKER_FILE,
   type UploadMarker,
@@ -229,12 +230,12 @@ export class Catalogue {
 
   /** Makes the next listing read a snapshot's record again. */
   invalidateRecord(id: string): void {
-    this.#records.forget(`${id}/${RECORD_FILE}`);
+    this.#records.forget(recordKey(id));
   }
 
   /** Like `invalidateRecord`, but a denied read changes nothing. */
   refreshRecord(id: string, bounds: Bounds): Promise<void> {
-    return this.#records.refresh(`${id}/${RECORD_FILE}`, bounds);
+    return this.#records.refresh(recordKey(id), bounds);
   }
 
   /** Reads only the marker, and checks that this is the expected backup store. */
