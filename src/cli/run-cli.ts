@@ -1,4 +1,5 @@
 import { cac } from 'cac';
+import { isInContainer } from '../base/config/container.ts';
 import { toggle } from '../base/config/kinds.ts';
 import { didYouMean } from '../base/config/suggest.ts';
 import { explainDiskError } from '../base/errors/disk-errors.ts';
@@ -67,7 +68,13 @@ async function runCommand(
   given: readonly string[],
   terminal: Terminal,
 ): Promise<number> {
-  const { flags, args } = parseInvocation(command, given);
+  let parsed = parseInvocation(command, given);
+  if ('etcd-endpoints' in command.flags && isInContainer(process.env)) {
+    const { impliedFlags } = await import('./backup/implied-flags.ts');
+    const implied = await impliedFlags(command, parsed, process.env);
+    parsed = parseInvocation(command, [...implied, ...given]);
+  }
+  const { flags, args } = parsed;
   if (flags.given.some(({ option, text }) => option === 'help' && toggle.parse(text) !== false)) {
     return showHelp(command.words, terminal);
   }

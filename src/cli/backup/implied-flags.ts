@@ -1,0 +1,22 @@
+import type { Environment } from '../../base/config/variables.ts';
+import { isBackupStateDir } from '../../node/backup-only/state-dir.ts';
+import type { Command, Invocation } from '../command.ts';
+
+const targets = ['etcd-endpoints', 'endpoint', 'host', 'client-addr', 'data-dir', 'state-dir'];
+
+/**
+ * Returns the flags that point a command in the container of `e2d backup` at that backup and its
+ * etcd. S22: in a node's container, etcdctl's variables redirect nothing.
+ */
+export async function impliedFlags(
+  { words: [name] }: Command,
+  { flags, args }: Pick<Invocation, 'flags' | 'args'>,
+  { ETCDCTL_ENDPOINTS: endpoints, E2D_STATE_DIR: stateDir }: Environment,
+): Promise<readonly string[]> {
+  const hasTarget =
+    flags.given.some(({ option }) => targets.includes(option)) ||
+    (name === 'usage' && args.length > 0);
+  if (name === 'backup' || hasTarget || !endpoints || !stateDir) return [];
+  if (!(await isBackupStateDir(stateDir))) return [];
+  return [`--etcd-endpoints=${endpoints}`, `--state-dir=${stateDir}`];
+}
