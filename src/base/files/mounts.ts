@@ -43,6 +43,13 @@ export async function isInBindMount(path: string): Promise<boolean> {
   );
 }
 
+/** Returns where those of `paths` that are mount points now come from, in their file systems. */
+export function mountSourcesOf(paths: readonly string[]): readonly string[] {
+  return fieldsOf(readMountinfo()).flatMap(([, , , root = '', point = '']) =>
+    paths.includes(point) ? [root] : [],
+  );
+}
+
 /** The mount points of `/proc/self/mountinfo`. */
 export function parseMountinfo(mountinfo: string): readonly string[] {
   return fieldsOf(mountinfo).flatMap((fields) =>

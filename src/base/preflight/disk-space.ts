@@ -6,5 +6,12 @@ import { freeBytesIn } from './free-space.ts';
 /** Measures the free space on the disk, and checks the demand against it. */
 export async function probeDiskSpace(demand: SpaceDemand): Promise<readonly Finding[]> {
   const freeBytes = await freeBytesIn(demand.directory);
-  return freeBytes === null ? [] : checkDiskSpace(demand, freeBytes, platformOf(process.env));
+  if (freeBytes === null) return [];
+  const findings = checkDiskSpace(demand, freeBytes, platformOf(process.env));
+  if (!process.env['POD_SCRATCH_BYTES']) return findings;
+  return findings.map((finding) => ({
+    ...finding,
+    cause: `${finding.cause} The Helm value scratch.size limits this pod's space.`,
+    remedy: 'Raise that value, or free space in the pod or on its node.',
+  }));
 }

@@ -1,6 +1,7 @@
 import { locateEtcd } from '../../adapters/etcd/binaries/locate.ts';
 import { progressLines } from '../../adapters/etcd/binaries/progress-lines.ts';
 import { throwOnConfigProblems } from '../../base/config/bad-config.ts';
+import { podOf } from '../../base/config/container.ts';
 import { realHostEnvironment } from '../../base/config/host-environment.ts';
 import { httpOf, loadValues, loggingOf } from '../../base/config/load-config.ts';
 import { codeGenerationProblem } from '../../base/config/node-runtime.ts';
@@ -50,7 +51,7 @@ async function loadBackupConfig(invocation: Invocation) {
   const values = await loadValues({ help, flags, isOfNode: false }, environment);
   const runtimeProblem = codeGenerationProblem();
   if (runtimeProblem !== null) throw usageError(runtimeProblem.problem, invocation);
-  const { urls, clientCertFile, credentials } = externalEtcdOf(invocation, { values, environment });
+  const { urls, files, clientCertFile, credentials } = externalEtcdOf(invocation, { values, environment });
   if (values['snapshot-backup-url'] === undefined) {
     throw usageError('--snapshot-backup-url is required.', invocation);
   }
@@ -67,7 +68,9 @@ async function loadBackupConfig(invocation: Invocation) {
   }
   // A wrong file is reported now, and not only in the log of a running service.
   await Promise.all([credentials(), readKeys(snapshots.readKeyFiles)]);
-  const config = { endpoints: urls, clientCertFile, stateDir, http: httpOf(values), snapshots };
+  const podFiles = podOf(environment.env) ? Object.values(files).flatMap((one) => one ?? []) : [];
+  const http = httpOf(values);
+  const config = { endpoints: urls, clientCertFile, podFiles, stateDir, http, snapshots };
   return { config, credentials, logging: loggingOf(values, environment) };
 }
 

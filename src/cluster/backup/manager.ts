@@ -341,6 +341,10 @@ export class StoreManager implements SnapshotManager {
     (await this.open()).catalogue.lastListing = undefined;
   }
 
+  get hasQueuedChanges(): boolean {
+    return this.#continuousBackup.hasQueuedChanges;
+  }
+
   /** Ends all watches, and uploads the changes that they have received. */
   async storeReceived(signal: AbortSignal): Promise<void> {
     await this.#continuousBackup.close();

@@ -6,6 +6,7 @@ import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts
 import type { ConnectionOptions, EndpointTls } from '../../adapters/etcd/client/connection.ts';
 import { createPinnedEndpoint } from '../../adapters/etcd/client/pinned-endpoint.ts';
 import { identityPath } from '../../adapters/etcd/data-dir/identity-file.ts';
+import { whyNoStatus } from '../../adapters/etcd/probes/failed-check.ts';
 import { systemClock as clock } from '../../base/clock/clock.ts';
 import { e2dCommit } from '../../base/config/e2d-version.ts';
 import type { Endpoint, SnapshotConfig } from '../../base/config/node-config.ts';
@@ -14,6 +15,7 @@ import { redactedSnapshots } from '../../base/config/redact.ts';
 import { storeReportOf } from '../../base/config/store-report.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { isKnownToExist } from '../../base/files/exists.ts';
+import { mountSourcesOf } from '../../base/files/mounts.ts';
 import type { Log } from '../../base/log/create-log.ts';
 import { backupOnlyActors } from '../../cluster/backup-only/actors.ts';
 import { readLineageGap } from '../../cluster/backup-only/lineage-gap.ts';
@@ -36,6 +38,7 @@ import type { StopSignals } from '../run.ts';
 import { eventLogWarnings, randomStartValues, startHeartbeat, whenAborted } from '../run-deps.ts';
 import { ClientCertificateWatch } from './client-certificate.ts';
 import { backupOnlySettings, composeBackupOnly } from './compose.ts';
+import { watchReplacedCredentials } from './replaced-credentials.ts';
 import { saveMethod } from './save-method.ts';
 import { markBackupStateDir, stateDirError, watchStateDir } from './state-dir.ts';
 import { backupOnlyStatus } from './status.ts';
@@ -44,6 +47,8 @@ export interface BackupOnlyConfig {
   /** The client URLs of the cluster. */
   readonly endpoints: readonly string[];
   readonly clientCertFile: string | null;
+  /** The files of the credentials, if Kubernetes starts this process again when it exits. */
+  readonly podFiles: readonly string[];
   readonly stateDir: string;
   readonly http: Endpoint | null;
   readonly snapshots: SnapshotConfig;
@@ -142,8 +147,35 @@ async function runChart(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: R
   whenAborted(stop.force, () => driver.send({ type: 'operator.hurry.requested' }));
   driver.start();
   backup.startWatching();
+  restartAfterRenewal(config, { driver, backup, certificate, log }, owned);
   const last = await driver.ended;
   if (last.matches('failed')) throw failureOf(last, lastThrown);
+}
+
+interface RunningParts extends Pick<ReturnType<typeof openBackup>, 'backup'> {
+  readonly driver: Driver;
+  readonly certificate: ClientCertificateWatch | null;
+  readonly log: Log;
+}
+
+function restartAfterRenewal(
+  { podFiles }: BackupOnlyConfig,
+  { driver, backup, certificate, log }: RunningParts,
+  owned: ResourceStack,
+): void {
+  if (podFiles.length === 0) return;
+  const watch = watchReplacedCredentials({
+    clock,
+    log,
+    mountSources: () => mountSourcesOf(podFiles).join(),
+    credentials: () => {
+      if (whyNoStatus(driver.snapshot.context)?.cause === 'tls') return 'rejected';
+      return certificate?.warnings().length ? 'expiring' : 'good';
+    },
+    hasQueuedChanges: () => backup.hasQueuedChanges,
+    exit: () => driver.send({ type: 'operator.stop.requested' }),
+  });
+  owned.add(watch, (one) => one.stop());
 }
 
 function commandMethods(

@@ -288,6 +288,10 @@ export class ContinuousBackup {
     return this.#abandonedId;
   }
 
+  get hasQueuedChanges(): boolean {
+    return this.#spool.waiting.length > 0;
+  }
+
   report(): StoreUsageReport {
     return { monthly: this.#usage.monthly() };
   }
