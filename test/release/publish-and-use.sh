@@ -50,6 +50,10 @@ kubectl exec e2d-1 -- e2d version | grep -F "e2d $version "
 helm uninstall e2d
 
 step 'The API server accepts the manifests, which name the image'
+helm template e2d-backup "$chart-backup" --version "$version" --plain-http --output-dir "$work" \
+  --set preset=kubeadm,backup.url=s3://bucket/etcd,backup.encryptionKeySecret=key
+kubectl create --dry-run=server -f "$work/e2d-backup/templates" -o yaml |
+  grep -F "image: $image:$version"
 for name in daemonset static-pod backup-deployment backup-cronjob; do
   curl -fsS "$downloads/$name.yaml" | kubectl create --dry-run=server -f - -o yaml |
     grep -F "image: $image:$version"

@@ -15,7 +15,7 @@ import { run } from './command.ts';
 import { buildImage, pullBase } from './image.ts';
 import { copyChart, deploymentFiles, installScript } from './named-files.ts';
 import { releaseNotes } from './notes.ts';
-import { type Plan, planRelease, usage } from './plan.ts';
+import { chartNames, type Plan, planRelease, usage } from './plan.ts';
 
 const report = (line: string) => process.stderr.write(`${line}\n`);
 const sha256Of = (path: string) => createHash('sha256').update(readFileSync(path)).digest('hex');
@@ -78,14 +78,17 @@ async function buildRelease(plan: Plan, work: string, output: string): Promise<v
     rmSync(`${binaryOf(arch)}.sha256`);
   }
 
-  report('Building the image and the chart.');
+  report('Building the image and the charts.');
   const npmTarball = join(files, `e2d-${version}.tgz`);
   const target = join(output, 'image');
   const imageDigest = buildImage(plan, { source, npmTarball, platforms, work, target });
-  copyChart(source, join(work, 'chart'), plan);
-  run(['helm', 'package', join(work, 'chart'), '--destination', work]);
-  // Helm's file has the same name as npm's.
-  cpSync(join(work, `e2d-${version}.tgz`), join(files, `e2d-chart-${version}.tgz`));
+  for (const name of chartNames) {
+    const chart = join(work, 'charts', name);
+    copyChart(join(source, 'docs/deploy/helm', name), chart, plan);
+    run(['helm', 'package', chart, '--destination', work]);
+    // Helm's file for e2d has the same name as npm's.
+    cpSync(join(work, `${name}-${version}.tgz`), join(files, `${name}-chart-${version}.tgz`));
+  }
 
   writeFiles(files, {
     ...deploymentFiles(source, plan),

@@ -31,16 +31,16 @@ export function deploymentFiles(source: string, { image, version }: Plan): Recor
   ]);
 }
 
-/** Copies the chart into a new directory, with the released image as its default. */
+/** Copies a chart into a new directory, with the released image as its default. */
 export function copyChart(
-  source: string,
+  directory: string,
   target: string,
   { image, version, repository }: Plan,
 ): void {
-  cpSync(join(source, 'docs/deploy/helm/e2d'), target, { recursive: true });
+  cpSync(directory, target, { recursive: true });
   const [values, chart] = [join(target, 'values.yaml'), join(target, 'Chart.yaml')];
   const defaults = filledIn(values, [
-    [/docs\/helm\.md in e2d's repository\./, `at ${repository}/blob/v${version}/docs/helm.md`],
+    [/(docs\/\S+) in e2d's repository\./, `at ${repository}/blob/v${version}/$1`],
     [/^ {2}repository: ""$/m, `  repository: "${image}"`],
     [/^ {2}tag: ""$/m, `  tag: "${version}"`],
   ]);

@@ -28,6 +28,8 @@ export function releaseNotes(plan: Plan, contents: Contents): string {
       `helm install e2d ${chart} --version ${version}`,
       '```',
     ].join('\n'),
+    `To back up a Kubernetes control plane, [install the chart](${sources}/docs/backup/` +
+      `kubeadm-and-k3s.md) \`${chart}-backup\`.`,
     `The image is \`${image}:${version}\`, with the digest \`${contents.imageDigest}\`. ` +
       `It and the single binaries contain Node.js ${contents.nodeVersion} and etcd ` +
       `${contents.etcdVersion}. Everything was built from commit ${commit}.`,

@@ -16,7 +16,7 @@ export interface Plan {
   readonly downloads: string;
   /** The image's name, without a tag. */
   readonly image: string;
-  /** The chart's `oci://` address, without a version. */
+  /** The `oci://` address of the chart e2d, without a version. The other is next to it. */
   readonly chart: string;
   /** The release's section of the changelog. */
   readonly changes: string;
@@ -31,6 +31,9 @@ const options = {
   'stand-ins': { type: 'string' },
   'stand-in-base': { type: 'string' },
 } as const;
+
+/** publish.sh lists them too. */
+export const chartNames = ['e2d', 'e2d-backup'];
 
 export const usage = `Usage: npm run release -- --repository URL --registry NAME
 
@@ -106,9 +109,11 @@ function sourceVersion(read: (path: string) => string, env: NodeJS.ProcessEnv): 
   if (!releaseVersion.test(version)) {
     throw new Error(`The version must look like 1.2.3 or 1.2.3-rc.1, but is ${version}.`);
   }
-  const chart = versioned.parse(parse(read('docs/deploy/helm/e2d/Chart.yaml'))).version;
-  if (chart !== version) {
-    throw new Error(`Chart.yaml has version ${chart}, but package.json has ${version}.`);
+  for (const name of chartNames) {
+    const chart = versioned.parse(parse(read(`docs/deploy/helm/${name}/Chart.yaml`))).version;
+    if (chart !== version) {
+      throw new Error(`${name}/Chart.yaml has version ${chart}, but package.json has ${version}.`);
+    }
   }
   const { GITHUB_REF_TYPE: type, GITHUB_REF_NAME: tag } = env;
   if (type === 'tag' && tag !== `v${version}`) {

@@ -61,12 +61,16 @@ manifest_of() {
   return 1
 }
 pushed_image=$(manifest_of "$image")
-pushed_chart=$(manifest_of "${chart#oci://}")
-chart_file=files/e2d-chart-$version.tgz
-chart_sum=$(sha256sum < "$chart_file")
 taken="already has another build of $version, which users may have pulled. Release a new version."
 [[ ! $pushed_image || $pushed_image == "$(< image/manifest.json)" ]] || refuse "$image $taken"
-[[ ! $pushed_chart || $pushed_chart == *"sha256:${chart_sum%% *}"* ]] || refuse "$chart $taken"
+charts=${chart%/*} missing_charts=()
+for name in e2d e2d-backup; do
+  pushed=$(manifest_of "${charts#oci://}/$name")
+  file=files/$name-chart-$version.tgz
+  sum=$(sha256sum < "$file")
+  [[ ! $pushed || $pushed == *"sha256:${sum%% *}"* ]] || refuse "$charts/$name $taken"
+  [[ $pushed ]] || missing_charts+=("$file")
+done
 
 # Assets of an earlier attempt may come from another build.
 if grep -qxF "$tag draft=true" <<< "$releases"; then release delete "$tag" --yes; fi
@@ -79,7 +83,7 @@ release create "$tag" --draft --verify-tag --prerelease="$prerelease" --title "e
 
 [[ $pushed_image ]] || skopeo copy --all --preserve-digests --retry-times 3 "${copy_flags[@]}" \
   dir:image "docker://$image:$version"
-[[ $pushed_chart ]] || helm push "${helm_flags[@]}" "$chart_file" "${chart%/*}"
+for file in "${missing_charts[@]}"; do helm push "${helm_flags[@]}" "$file" "$charts"; done
 
 # By default, GitHub would make a patch for an older version the one that install.sh installs.
 highest=$(printf '%s\n' "$releases" "$tag draft=false" |

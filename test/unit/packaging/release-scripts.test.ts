@@ -252,6 +252,7 @@ describe('publishing', () => {
       'image/manifest.json': 'list',
       'files/binary': 'binary',
       [`files/e2d-chart-${version}.tgz`]: 'chart',
+      [`files/e2d-backup-chart-${version}.tgz`]: 'chart',
       'files/SHA256SUMS': `${sha256Of('binary')}  binary\n`,
     });
     mock('helm', push);
@@ -266,6 +267,7 @@ describe('publishing', () => {
   test.each([
     ['another image', 2, { image: 'echo other' }],
     ['another chart', 2, { chart: `echo sha256:${sha256Of('other')}` }],
+    ['another backup chart', 2, { chart: `case $* in *-backup:*) echo a ;; *) ${missing} ;; esac` }],
     ['an outage', 1, { chart: 'echo connection refused >&2; exit 1' }],
     ['this build', 0, { image: 'printf list', chart: `echo [sha256:${sha256Of('chart')}]` }],
   ])('pushes nothing if the registry has %s, and exits with %i', async (_, code, registry) => {
@@ -290,7 +292,7 @@ describe('publishing', () => {
       `if grep -qs /a/${name}:placeholder "$HOME/pushed"; then ${after}; else ${before}; fi`;
     mockRegistry({ image: answer('e2d'), chart: answer('charts/e2d') });
     expect((await publish()).code).toBe(code);
-    expect(read('pushed').match(/1\.2\.3/g) ?? []).toHaveLength(code === 0 ? 2 : 0);
+    expect(read('pushed').match(/1\.2\.3/g) ?? []).toHaveLength(code === 0 ? 3 : 0);
   });
 
   test.each([
@@ -310,7 +312,8 @@ describe('publishing', () => {
     const pushed = read('pushed');
     expect(pushed).toContain(
       `3 dir:image docker://images.test/a/e2d:${version}\n` +
-        `push files/e2d-chart-${version}.tgz oci://images.test/a/charts\n`,
+        `push files/e2d-chart-${version}.tgz oci://images.test/a/charts\n` +
+        `push files/e2d-backup-chart-${version}.tgz oci://images.test/a/charts\n`,
     );
 
     expect(await publish()).toEqual({ code: 2, output: expect.stringContaining('already') });

@@ -12,6 +12,7 @@ import { planRelease } from '../../../src/packaging/release/plan.ts';
 import { projectDirectory, readProjectFile } from '../../architecture/project-files.ts';
 
 const chartFile = 'docs/deploy/helm/e2d/Chart.yaml';
+const backupChartFile = 'docs/deploy/helm/e2d-backup/Chart.yaml';
 const changelog = `# Changelog
 
 ## 1.2.30
@@ -46,6 +47,7 @@ function repository(version = '1.2.3', files: Record<string, string> = {}): stri
   writeFiles(cwd, {
     'package.json': JSON.stringify({ version }),
     [chartFile]: `version: ${version}\n`,
+    [backupChartFile]: `version: ${version}\n`,
     'CHANGELOG.md': changelog,
     ...files,
   });
@@ -70,7 +72,8 @@ describe('the plan of a release', () => {
 
   test('accepts the version, chart and changelog of this project', () => {
     const { version } = readPackageMetadata();
-    const files = [chartFile, 'CHANGELOG.md'].map((path) => [path, readProjectFile(path)]);
+    const paths = [chartFile, backupChartFile, 'CHANGELOG.md'];
+    const files = paths.map((path) => [path, readProjectFile(path)]);
     const directory = repository(version, Object.fromEntries(files));
     expect(planRelease(directory, [], onTag(`v${version}`)).changes).toContain('### ');
   });
@@ -96,6 +99,7 @@ describe('the plan of a release', () => {
 
   test.each([
     ['Chart.yaml has version 1.2.2', '1.2.3', { [chartFile]: 'version: 1.2.2' }],
+    ['e2d-backup/Chart.yaml has version 1.2.2', '1.2.3', { [backupChartFile]: 'version: 1.2.2' }],
     ['lists no changes under "## 1.2.4"', '1.2.4', {}],
     ['The version must look like', '1.2.3+build', {}],
   ])('refuses with "%s"', (message, version, files) => {
@@ -128,10 +132,10 @@ describe('the release notes', () => {
   });
 });
 
-test('the released chart and manifests name the released image', () => {
+test.each(['e2d', 'e2d-backup'])('the chart %s and the manifests name the released image', (id) => {
   const plan = planRelease(repository(), [], github);
   const chart = temporaryDirectory();
-  copyChart(projectDirectory, chart, plan);
+  copyChart(join(projectDirectory, 'docs/deploy/helm', id), chart, plan);
   const read = (name: string): unknown => parse(readFileSync(join(chart, name), 'utf8'));
   expect(read('values.yaml')).toMatchObject({
     image: { repository: 'ghcr.io/some-one/e2d', tag: '1.2.3' },
