@@ -46,7 +46,7 @@ export async function isInBindMount(path: string): Promise<boolean> {
 /** Returns where those of `paths` that are mount points now come from, in their file systems. */
 export function mountSourcesOf(paths: readonly string[]): readonly string[] {
   return fieldsOf(readMountinfo()).flatMap(([, , , root = '', point = '']) =>
-    paths.includes(point) ? [root] : [],
+    paths.includes(decodeMountPoint(point)) ? [root] : [],
   );
 }
 
