@@ -62,6 +62,8 @@ Resources:
             NoncurrentVersionExpiration:
               NoncurrentDays: 7
             ExpiredObjectDeleteMarker: true
+            AbortIncompleteMultipartUpload:
+              DaysAfterInitiation: 1
 
   Role:
     Type: AWS::IAM::Role
@@ -124,6 +126,7 @@ Resources:
                   - s3:AbortMultipartUpload
                   - s3:DeleteObject
                   - s3:GetObject
+                  - s3:GetObjectVersion
                   - s3:PutObject
                 Resource: !Sub
                   - arn:${AWS::Partition}:s3:::${Name}/e2d/*

@@ -21,6 +21,8 @@ export interface Command {
    * may also be pointed at a cluster other than the node's own.
    */
   readonly onlyReads?: 'own-cluster' | 'any-cluster';
+  /** Set if it changes the backup store or has nodes use theirs, so that `as-of` is refused. */
+  readonly needsCurrentStore?: true;
   /** Loads the implementation on demand, to keep start-up fast. */
   readonly load: () => Promise<{ readonly run: RunCommand }>;
 }

@@ -1,4 +1,5 @@
 import { EtcdError } from '../adapters/etcd/client/etcd-error.ts';
+import { refuseAsOf } from '../base/config/as-of.ts';
 import { type HostEnvironment, realHostEnvironment } from '../base/config/host-environment.ts';
 import { loadValues } from '../base/config/load-config.ts';
 import type { OptionValues } from '../base/config/options.ts';
@@ -30,6 +31,7 @@ export async function inSession(
   };
   const request = { help: helpOf(command), flags, isOfNode: !namesExternalEtcd({ flags }) };
   const values = await loadValues({ ...request, onTolerated }, environment);
+  if (command.needsCurrentStore) refuseAsOf(values['snapshot-backup-url']);
   return untilStopped(command, async (signal) => {
     try {
       return await work({ values, environment, signal });

@@ -4,6 +4,8 @@ import { readProjectFile } from './project-files.ts';
 
 const likePlainEtcd = 'test/integration/kubernetes/plain-etcd.test.ts does the same';
 const likeCopyTest = 'test/integration/cluster/restore/copy.test.ts does the same';
+const likeRealServers =
+  'test/integration/adapters/object-stores/real-servers.test.ts does the same';
 const byCopyTest = 'test/pods/chart-copy.test.ts runs it';
 const byOutageTest = 'test/pods/chart-outages.test.ts runs it';
 const repeatsGuide = 'repeats the first command of a guide, as the last test checks';
@@ -27,8 +29,8 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/backup/replica.md: Keep a second copy of the backups':
     'test/integration/cluster/restore/copy.test.ts runs it',
   'docs/backup/replica.md: Restore from the replica': likeCopyTest,
-  'docs/backup/stores.md: Hidden backups': 'needs the AWS CLI',
-  'docs/backup/stores.md: Hidden backups, 2': 'needs the AWS CLI',
+  'docs/backup/stolen-credentials.md: Recover': likeRealServers,
+  'docs/backup/stolen-credentials.md: Recover deleted or overwritten backups': likeRealServers,
   'docs/debugging/README.md: The web page':
     'needs SSH; test/integration/tools/inspect-page tests the page',
   'docs/debugging/incident-bundle.md: Collect an incident bundle':

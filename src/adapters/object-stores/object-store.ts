@@ -94,6 +94,13 @@ export interface OpenStore {
    * store has no delete markers.
    */
   readonly findHidden?: (search: HiddenSearch) => Promise<HiddenResult>;
+  /** Present if this is a bucket as it was at some time, which is read-only and never changes. */
+  readonly past?: {
+    /** After a listing, says what may be missing from it. */
+    readonly caveats: () => readonly string[];
+    /** Opens it again, also after it was closed, without listing all versions again. */
+    readonly reopen: () => Promise<OpenStore>;
+  };
   /** True for a directory, where an unmount puts other content at the same path. */
   readonly canBeUnmounted?: boolean;
 }

@@ -21,6 +21,10 @@ export async function openStore(url: string, settings: StoreSettings): Promise<O
     const { openGoogleStore } = await import('./google-store.ts');
     return openGoogleStore(location);
   }
+  if (location.asOfMs !== undefined) {
+    const { openPastS3Store } = await import('./s3/past-store.ts');
+    return openPastS3Store({ ...location, asOfMs: location.asOfMs }, settings.s3);
+  }
   const { openS3Store } = await import('./s3/store.ts');
   return openS3Store(location, settings.s3);
 }

@@ -1,7 +1,9 @@
 import { resolve } from 'node:path';
 import { option } from '../../../machines/advice/wording.ts';
+import { textWithRemedy } from '../errors/e2d-error.ts';
 import { say } from '../errors/say.ts';
 import { type Address, isUnspecified } from './address.ts';
+import { hasAsOf, readOnlyError } from './as-of.ts';
 import { throwOnConfigProblems } from './bad-config.ts';
 import { decideRemoteControl } from './control-config.ts';
 import { decideLogin } from './etcd-login.ts';
@@ -39,6 +41,8 @@ export interface CommandLine extends Findings {
 }
 
 export interface LoadOptions extends TlsUse {
+  /** True for a command that runs no node, and may read the past of a backup store. */
+  readonly allowsAsOf?: boolean;
   /** Makes each `ToleratedProblem` an error, for a configuration that e2d is about to write. */
   readonly isStrict?: boolean;
   /** Given when a node starts. Tells whether it has never had data. */
@@ -78,7 +82,7 @@ export async function loadConfig(
   return { ...config, warnings: [...tolerated.map(toleratedWarning), ...config.warnings] };
 }
 
-type ConfigUse = TlsUse & { readonly isStart?: boolean };
+type ConfigUse = TlsUse & Pick<LoadOptions, 'allowsAsOf'> & { readonly isStart?: boolean };
 
 export interface ExaminedConfig extends LoadedOptions {
   /** Null if the config file or the node's addresses are missing. Invalid values have defaults. */
@@ -119,9 +123,14 @@ async function decideConfig(
 ): Promise<NodeConfig | null> {
   const { environment, findings } = context;
   checkRules(values, origins, findings);
+  if (!context.allowsAsOf && hasAsOf(values['snapshot-backup-url'])) {
+    const store = `in ${optionLabel('snapshot-backup-url', origins)}`;
+    findings.problems.push(textWithRemedy(readOnlyError(store)));
+  }
   const security = decideTls(values, origins, context);
   const paths = resolvePaths(values, environment);
-  const start = context.isStart && !values.observe && { hasData: hasEtcdData(paths, environment) };
+  const hasData = () => hasEtcdData(paths, environment);
+  const start = context.isStart && !values.observe && { hasData: hasData() };
   const login = decideLogin(values, origins, { ...context, ...(start && { start }) });
   const snapshots = await withScheduleInterval(
     decideSnapshots(values, environment),
@@ -130,7 +139,7 @@ async function decideConfig(
   );
   const restoreFrom =
     (origins.has('restore-from') || origins.has('restore-point')) &&
-    (await decideRestoreFrom(values, origins, context));
+    (await decideRestoreFrom(values, origins, { ...context, hasData }));
   reportUnreadableKeys(values, origins, { environment, findings });
   const { tls } = security;
   const listeners = await decideListeners({ values, origins, tls, environment }, findings);

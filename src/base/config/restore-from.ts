@@ -1,9 +1,11 @@
 import { resolve } from 'node:path';
 import { option } from '../../../machines/advice/wording.ts';
+import { systemClock } from '../clock/clock.ts';
 import { deadline, subscribe } from '../clock/deadline.ts';
 import { E2dError, textWithRemedy } from '../errors/e2d-error.ts';
 import { say } from '../errors/say.ts';
 import { realPathOf } from '../files/mounts.ts';
+import { hasAsOf, refuseFuture } from './as-of.ts';
 import type { HostEnvironment } from './host-environment.ts';
 import type { RestoreFromConfig, SnapshotConfig } from './node-config.ts';
 import type { OptionValues } from './options.ts';
@@ -11,12 +13,13 @@ import type { MutableFindings } from './raw-values.ts';
 import { decideSnapshots } from './snapshot-config.ts';
 import { snapshotOptions } from './snapshot-options.ts';
 import type { StoreSettings } from './store-settings.ts';
-import { parseStoreUrl, type StoreLocation } from './store-url.ts';
+import { currentLocationOf, parseStoreUrl, type StoreLocation } from './store-url.ts';
 import { type Origins, optionLabel } from './values.ts';
 
 interface Context {
   readonly environment: Pick<HostEnvironment, 'cwd'>;
   readonly findings: MutableFindings;
+  readonly hasData: () => boolean;
 }
 
 /**
@@ -26,7 +29,7 @@ interface Context {
 export async function decideRestoreFrom(
   values: OptionValues,
   origins: Origins,
-  { environment, findings: { problems } }: Context,
+  { environment, findings: { problems }, hasData }: Context,
 ): Promise<RestoreFromConfig | null> {
   const { 'restore-from': given, 'restore-point': point } = values;
   const [label, pointLabel] = (['restore-from', 'restore-point'] as const).map((name) =>
@@ -42,7 +45,21 @@ export async function decideRestoreFrom(
   try {
     const snapshots = sourceConfig(given, values, environment.cwd);
     if (snapshots === null) return null;
-    if (await isSameStore(snapshots, decideSnapshots(values, environment), environment.cwd)) {
+    const isPast = hasAsOf(snapshots.url);
+    // A wrong clock must not keep a member from restarting.
+    if (isPast && !hasData())
+      refuseFuture(parseStoreUrl(snapshots.url), systemClock.wallTime().getTime());
+    const isOwn = await isSameStore(
+      snapshots,
+      decideSnapshots(values, environment),
+      environment.cwd,
+    );
+    if (isOwn && isPast) {
+      problems.push(
+        `${label} is the past of this cluster's own backup store, whose current content would be ` +
+          say`restored instead. Set ${option('snapshot-backup-url')} to an unused prefix.`,
+      );
+    } else if (isOwn) {
       problems.push(
         `${label} is this cluster's own backup store. Give a copy its own ` +
           say`${option('snapshot-backup-url')}. To restore a lost cluster, remove ` +
@@ -64,7 +81,11 @@ export function isTime(point: string): boolean {
 
 function sourceConfig(given: string, values: OptionValues, cwd: string): SnapshotConfig | null {
   const isUrl = /^[a-z0-9]+:\/\//i.test(given);
-  const [address = '', ...query] = isUrl ? given.split('?') : [fileUrlOf(resolve(cwd, given))];
+  const [path = '', ...query] = isUrl ? given.split('?') : [fileUrlOf(resolve(cwd, given))];
+  // The time stays in the URL as it was written, because `URLSearchParams` reads + as a space.
+  const parameters = query.join('?').split('&');
+  const asOfAt = parameters.findIndex((parameter) => parameter.startsWith('as-of='));
+  const address = [path, ...(asOfAt < 0 ? [] : parameters.splice(asOfAt, 1))].join('?');
   const location = parseStoreUrl(address);
   const url = location.kind === 'file' ? fileUrlOf(resolve(cwd, location.path)) : address;
   const config = decideSnapshots({ ...values, 'snapshot-backup-url': url }, { cwd });
@@ -74,7 +95,7 @@ function sourceConfig(given: string, values: OptionValues, cwd: string): Snapsho
   let store = isSpaces ? withS3(config.store, { endpoint: null }) : config.store;
   if (/^azblob:/i.test(values['snapshot-backup-url'] ?? ''))
     store = { ...store, ownAzureAccount: store.azureAccount ?? null };
-  for (const parameter of new URLSearchParams(query.join('?'))) {
+  for (const parameter of new URLSearchParams(parameters.join('&'))) {
     store = withParameter(store, parameter, location);
   }
   return { ...config, encryptionKeyFile: null, store };
@@ -108,8 +129,8 @@ function withParameter(
   throw new E2dError('Its URL has an unknown or invalid parameter.', {
     code: 'E2D_BAD_CONFIG',
     remedy:
-      'S3 takes region, endpoint and profile, and Azure takes account. Never put a secret in ' +
-      'the URL.',
+      'S3 takes region, endpoint, profile and as-of, and Azure takes account. Never put a secret ' +
+      'in the URL.',
   });
 }
 
@@ -124,7 +145,7 @@ async function isSameStore(
   cwd: string,
 ): Promise<boolean> {
   const nameOf = async ({ url, store }: SnapshotConfig) => {
-    const location = parseStoreUrl(url);
+    const location = currentLocationOf(url);
     if (location.kind === 'file') return followLinks(resolve(cwd, location.path));
     const service =
       location.kind === 's3' ? (location.endpoint ?? store.s3.endpoint) : store.azureAccount;

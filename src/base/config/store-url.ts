@@ -1,5 +1,6 @@
 import { normalize } from 'node:path';
 import { option } from '../../../machines/advice/wording.ts';
+import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { withoutUser } from '../errors/redact-text.ts';
 import { truncateText } from '../errors/sanitize.ts';
@@ -23,6 +24,8 @@ export interface S3Location extends CloudLocation<'s3'> {
   readonly regionHint: string | null;
   /** True for DigitalOcean Spaces, which has its own keys. */
   readonly isSpaces: boolean;
+  /** From `?as-of=TIME`, in whole seconds: the bucket is read as it was then. `place` has it too. */
+  readonly asOfMs?: number;
 }
 
 /** A bucket or an Azure container. */
@@ -74,13 +77,46 @@ const SPACES_REGION = 'us-east-1';
  * message omits the URL's user and query, because either may contain a secret.
  */
 export function parseStoreUrl(text: string): StoreLocation {
+  const [, address = text, time] = /^([^?#]*)\?as-of=([^&#]*)$/s.exec(text) ?? [];
+  if (time === undefined || time.includes('@')) return parseAddress(text);
+  const location = parseAddress(address);
+  const urlError: UrlErrorFactory = (problem, remedy) => invalidUrlError(text, problem, remedy);
+  if (location.kind !== 's3')
+    throw urlError('cannot have the parameter as-of', 'It needs an S3 bucket with versioning.');
+  const asOfMs = parseSecond(decode(time, urlError));
+  if (asOfMs === null) {
+    const remedy = 'Write a time with Z or an offset, such as ?as-of=2026-11-21T10:00:00Z.';
+    throw urlError('has an invalid time in as-of', remedy);
+  }
+  return { ...location, asOfMs, place: `${location.place}?as-of=${utcSeconds(asOfMs)}` };
+}
+
+/** Returns the location without its `as-of`, to tell whether two URLs name one backup store. */
+export function currentLocationOf(url: string): StoreLocation {
+  return parseStoreUrl(url.replace(/\?as-of=.*/s, ''));
+}
+
+/** Parses a time with a zone, and drops fractions of a second. */
+function parseSecond(text: string): number | null {
+  const pattern = /^(\d{4}-\d\d-\d\d)(T\d\d:\d\d)(?:(:\d\d)(?:\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;
+  const [, day, minute, second = '', zone] = pattern.exec(text) ?? [];
+  if (day === undefined) return null;
+  const timeMs = Date.parse(`${day}${minute}${second}${zone}`);
+  // `Date.parse` turns February 30 into a day in March.
+  return !Number.isNaN(timeMs) && utcSeconds(Date.parse(day)).startsWith(day) ? timeMs : null;
+}
+
+function parseAddress(text: string): StoreLocation {
   const parts = /^([a-z0-9]+):\/\/([^/?#]*)([^?#]*)(.*)$/s.exec(text);
   const [, scheme = '', host = '', path = '', rest = ''] = parts ?? [];
   const urlError: UrlErrorFactory = (problem, remedy) => invalidUrlError(text, problem, remedy);
   // A password may contain a slash, as AWS secret keys often do.
   if (host.includes('@') || (scheme !== 'file' && host.includes(':') && text.includes('@')))
     throw urlError('contains a user name', 'Pass credentials in environment variables or files.');
-  if (rest !== '') throw urlError('contains a query or a fragment', 'Write ? as %3F and # as %23.');
+  if (rest !== '') {
+    const hint = scheme === 's3' ? ' To read old versions, add only ?as-of=TIME.' : '';
+    throw urlError('contains a query or a fragment', `Write ? as %3F and # as %23.${hint}`);
+  }
   const decoded = decode(path, urlError);
   if (scheme === 'file') return fileLocation(decode(host, urlError) + decoded, urlError);
   if (scheme === 's3') return s3Location({ bucket: host, key: decoded }, urlError);

@@ -1,5 +1,6 @@
 import { locateEtcd } from '../../adapters/etcd/binaries/locate.ts';
 import { progressLines } from '../../adapters/etcd/binaries/progress-lines.ts';
+import { refuseAsOf } from '../../base/config/as-of.ts';
 import { throwOnConfigProblems } from '../../base/config/bad-config.ts';
 import { podOf } from '../../base/config/container.ts';
 import { realHostEnvironment } from '../../base/config/host-environment.ts';
@@ -49,6 +50,7 @@ async function loadBackupConfig(invocation: Invocation) {
   const help = helpOf(command);
   const environment = realHostEnvironment();
   const values = await loadValues({ help, flags, isOfNode: false }, environment);
+  refuseAsOf(values['snapshot-backup-url']);
   const runtimeProblem = codeGenerationProblem();
   if (runtimeProblem !== null) throw usageError(runtimeProblem.problem, invocation);
   const { urls, files, clientCertFile, credentials } = externalEtcdOf(invocation, { values, environment });

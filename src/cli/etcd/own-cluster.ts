@@ -66,7 +66,7 @@ async function findLocalNode(
   const config = await loadNodeConfig(
     { ...flags, given: needsSeeds ? [...given, seeds] : given },
     environment,
-    tlsUse,
+    { ...tlsUse, allowsAsOf: true },
   );
   const { stateDir } = config;
   const isAddressGiven = hasFlag(flags, 'host', 'client-addr');

@@ -27,6 +27,7 @@ const requestFlags = {
 export const restoreCommands: readonly Command[] = [
   {
     words: ['restore'],
+    needsCurrentStore: true,
     summary: 'roll the whole cluster back, or restore it after losing all disks',
     flags: {
       'call-off': option(toggle, {
@@ -58,6 +59,7 @@ export const restoreCommands: readonly Command[] = [
   },
   {
     words: ['recover'],
+    needsCurrentStore: true,
     summary: 'rebuild a cluster that has permanently lost quorum',
     flags: {
       source: option(matching(/^\S+$/, 'this-node or a snapshot ID', 'this-node|ID'), {

@@ -7,7 +7,7 @@ import { findOption, type OptionName, type OptionValues } from '../../base/confi
 import { resolvePaths } from '../../base/config/paths.ts';
 import { snapshotConfigOf } from '../../base/config/snapshot-config.ts';
 import { type StoreReport, sdkEndpointOf } from '../../base/config/store-report.ts';
-import { parseStoreUrl } from '../../base/config/store-url.ts';
+import { currentLocationOf } from '../../base/config/store-url.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
 import { askLocalStatus } from '../client/ask-reports.ts';
@@ -117,7 +117,7 @@ function namesOtherStore(session: Session, node: StoreReport): boolean {
   const url = values['snapshot-backup-url'];
   if (url === undefined) return false;
   const locationOf = (text: string) => {
-    const location = parseStoreUrl(text);
+    const location = currentLocationOf(text);
     return location.kind === 'file' ? resolve(environment.cwd, location.path) : location.place;
   };
   try {

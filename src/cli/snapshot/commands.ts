@@ -65,6 +65,7 @@ const showSecrets = {
 export const snapshotCommands: readonly Command[] = [
   {
     words: ['snapshot', 'save'],
+    needsCurrentStore: true,
     summary: 'save a snapshot of the running cluster to the backup store or a file',
     flags: {
       to: option(optionOf('snapshot-backup-url').kind, {
@@ -357,6 +358,7 @@ export const snapshotCommands: readonly Command[] = [
   },
   {
     words: ['snapshot', 'check-store'],
+    needsCurrentStore: true,
     summary: 'test whether the backup store supports what e2d relies on',
     flags: {
       local: option(toggle, {
@@ -377,6 +379,7 @@ export const snapshotCommands: readonly Command[] = [
   },
   {
     words: ['snapshot', 'prune'],
+    needsCurrentStore: true,
     summary: 'delete the snapshots of a lineage that the retention policy does not keep',
     flags: {
       'dry-run': option(toggle, {
@@ -400,6 +403,7 @@ export const snapshotCommands: readonly Command[] = [
   },
   {
     words: ['snapshot', 'delete'],
+    needsCurrentStore: true,
     summary: 'delete snapshots by ID',
     flags: {
       force: option(toggle, {

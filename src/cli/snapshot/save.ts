@@ -6,6 +6,7 @@ import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import { readClusterRecord } from '../../adapters/etcd/e2d-keys/cluster-record.ts';
 import { makeFileRoot } from '../../adapters/object-stores/directory/paths.ts';
 import { systemClock } from '../../base/clock/clock.ts';
+import { refuseAsOf } from '../../base/config/as-of.ts';
 import { badConfig } from '../../base/config/bad-config.ts';
 import { resolvePaths } from '../../base/config/paths.ts';
 import { parseStoreUrl } from '../../base/config/store-url.ts';
@@ -29,6 +30,7 @@ import { withStore } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   const wanted = saveOptionsOf(invocation);
+  refuseAsOf(wanted.to);
   return inSession(invocation, async (session) => {
     const context = { invocation, session, wanted };
     const stateDir = await stateDirOfBackup(context);

@@ -31,6 +31,10 @@ export function terminalWithNodeFlags(
   };
 }
 
+const storeOption = 'snapshot-backup-url';
+/** S20: it has no user name and no other parameter. */
+const pastStoreUrl = /^[^?@]*\?as-of=[\dTZ:.+%AB-]+$/i;
+
 type Caller = Pick<Invocation, 'commands' | 'flags'>;
 type ReportMessages = Pick<StatusReport, 'waitingFor' | 'next' | 'warnings'>;
 
@@ -96,6 +100,9 @@ export function addNodeFlags(text: string, caller: Caller, env: Environment = pr
   // Every command reads the default config file automatically.
   const isDefaultConfig = given.size === 1 && given.get('config') === defaultConfigFile;
   if (isDefaultConfig) given.clear();
+  // Without its time, the next command would read the objects that the operator distrusts.
+  const url = flags.given.findLast(({ option }) => option === storeOption)?.text;
+  if (url !== undefined && pastStoreUrl.test(url)) given.set(storeOption, url);
   if (given.size === 0 && !isContainer) return text;
   const byWords = new Map(commands.map((command) => [command.words.join(' '), command]));
   const names = [...byWords.keys()].join('|');
@@ -123,7 +130,9 @@ export function addNodeFlags(text: string, caller: Caller, env: Environment = pr
       ([option]) =>
         option in known &&
         // A command without `--endpoint` runs locally and uses the node's own certificates.
-        (nodeSelectorOptions.includes(option) || 'endpoint' in known) &&
+        (option === storeOption
+          ? words !== 'run'
+          : nodeSelectorOptions.includes(option) || 'endpoint' in known) &&
         !present.includes(`--${option}`) &&
         (!isElsewhere || option === 'cluster-name'),
     );

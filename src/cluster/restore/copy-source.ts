@@ -40,6 +40,7 @@ type StagingDeps = Omit<FetchDeps, 'snapshots'>;
 export class CopySource {
   readonly #config: RestoreFromConfig;
   readonly #deps: CopySourceDeps;
+  #past: OpenStore['past'];
 
   constructor(config: RestoreFromConfig, deps: CopySourceDeps) {
     this.#config = config;
@@ -65,10 +66,11 @@ export class CopySource {
   choose(deps: StagingDeps): Promise<ChosenSnapshot> {
     return this.withPlan(deps.signal, async (plan, backup, snapshots) => {
       const { choice, passedOver } = await admit(plan, backup, { ...deps, snapshots });
+      const caveats = snapshots.catalogue.store.past?.caveats() ?? [];
       const jumps = jumpsBeyond([highestRevision(listedRevisions(backup))], choice);
       return {
         choice: { ...choice, id: copyId(choice.id), ...jumps },
-        passedOver: [...plan.warnings, ...passedOver],
+        passedOver: [...caveats, ...plan.warnings, ...passedOver],
       };
     });
   }
@@ -124,7 +126,9 @@ export class CopySource {
     const { snapshots: config } = this.#config;
     try {
       const keys = await readKeys(config.readKeyFiles);
-      const store = await (this.#deps.openStore ?? openStore)(config.url, config.store);
+      const open = this.#deps.openStore ?? openStore;
+      const store = await (this.#past?.reopen() ?? open(config.url, config.store));
+      this.#past = store.past;
       const close = () => store.objects.close();
       const catalogue = new Catalogue(asSource(store));
       return await work({ config, catalogue, keys, encryptionKey: null, close }).finally(close);
@@ -146,7 +150,7 @@ function requestFor(point: string, { listing }: BackupReader): RestoreRequest {
 const maxFileNameLength = 40;
 
 /** S33: returns a view of a backup store that cannot write. */
-function asSource({ objects, single, findHidden }: OpenStore): OpenStore {
+function asSource({ objects, single, findHidden, past }: OpenStore): OpenStore {
   const refuse = () => Promise.reject(new Error('S33: nothing is written to the source of a copy'));
   return {
     objects: {
@@ -163,6 +167,7 @@ function asSource({ objects, single, findHidden }: OpenStore): OpenStore {
       return file && { ...file, name: basename(file.name).slice(-maxFileNameLength) };
     },
     ...(findHidden && { findHidden }),
+    ...(past && { past }),
   };
 }
 
@@ -183,6 +188,7 @@ function sourceError(cause: unknown, url: string, given: string | undefined): E2
 
 function remedyFor(error: E2dError | undefined): string | undefined {
   switch (error?.code) {
+    case 'E2D_BAD_CONFIG':
     case 'E2D_STORE_DENIED':
     case 'E2D_STORE_ARCHIVED':
     case 'E2D_SNAPSHOT_NEWER':

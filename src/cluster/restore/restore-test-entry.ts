@@ -79,6 +79,7 @@ export async function storeRestoreTestResult(
   deps: Pick<RestoreTestDeps, 'snapshots' | 'clock' | 'signal'>,
 ): Promise<void> {
   const { snapshots, clock, signal } = deps;
+  if (snapshots.catalogue.store.past) return;
   const nowMs = clock.wallTime().getTime();
   for (let offsetSeconds = 0; ; offsetSeconds += 1) {
     try {

@@ -133,6 +133,9 @@ describe.skipIf(!hasHelm)('the Helm chart', () => {
     expect(() => renderChart({ restoreFrom: same, backup: same })).toThrow('its own backup.url');
     const withSlash = { restoreFrom: { url: `${same.url}/` }, backup: same };
     expect(() => renderChart(withSlash)).toThrow('its own backup.url');
+    const past = { url: `${same.url}?as-of=2026-11-21T10:00:00Z` };
+    expect(() => renderChart({ restoreFrom: past, backup: same })).toThrow('its own backup.url');
+    expect(JSON.stringify(podOf(renderChart({ restoreFrom: past })))).toContain(past.url);
     const at = (point: string) => () => renderChart({ restoreFrom: { ...same, point } });
     expect(at('10m')).toThrow('restoreFrom.point must be');
     expect(at('2026-11-21T10:00:00+01:00')).not.toThrow();

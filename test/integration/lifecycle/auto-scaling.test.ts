@@ -155,10 +155,10 @@ test('a cluster lives its whole life with the role of the template', async () =>
   expect
     .soft([...group.role.denials].sort())
     .toEqual([`s3:GetObject on ${bucket}/e2d`, `s3:ListBucket on ${bucket} with the prefix e2d`]);
-  // Only an upload that fails needs the one action that was not used.
+  // Only an upload that fails, and a source with as-of, need the actions that were not used.
   const allowed = group.template.statements.flatMap(({ Action }) => Action);
   const unused = allowed.filter((action) => !group.role.usedActions.has(action));
-  expect.soft(unused).toEqual(['s3:AbortMultipartUpload']);
+  expect.soft(unused).toEqual(['s3:AbortMultipartUpload', 's3:GetObjectVersion']);
   expect.soft(await runE2d('replay', third[2].node.eventsDir)).toMatchObject({ code: 0 });
   const lines = cluster.nodes.flatMap(({ log }) => log.split('\n'));
   const errors = lines.filter((line) => /"level":"(error|fatal)"/.test(line));

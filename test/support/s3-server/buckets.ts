@@ -99,7 +99,14 @@ export class Bucket {
     this.#staleListing = isStale ? this.#sortedObjects() : null;
   }
 
-  object(key: string): BucketObject {
+  object(key: string, versionId: string | null = null): BucketObject {
+    if (versionId !== null) {
+      const version = this.#allVersions()
+        .get(key)
+        ?.find(({ id }) => id === versionId);
+      if (!version?.object) throw new S3ErrorResponse(404, 'NoSuchVersion');
+      return version.object;
+    }
     const found = this.objects.get(key);
     if (found === undefined) throw new S3ErrorResponse(404, 'NoSuchKey');
     return found;

@@ -123,7 +123,7 @@ function drainOrClose(res: ServerResponse): Promise<void> {
 
 const getObject: Handler = async (context) => {
   const { request, res, fault } = context;
-  const object = bucketOf(context).object(request.key);
+  const object = bucketOf(context).object(request.key, request.query.get('versionId'));
   // The headers of an archived object stay readable.
   if (request.method === 'GET' && object.headers[storageClassHeader] === 'GLACIER')
     throw new S3ErrorResponse(403, 'InvalidObjectState');

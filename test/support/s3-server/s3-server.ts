@@ -240,7 +240,7 @@ class RunningServer implements S3Server {
   }
 
   remove(bucket: string, key: string): void {
-    this.#buckets.get(bucket).remove(key);
+    this.#buckets.get(bucket).remove(key, this.#now());
   }
 
   enableVersioning(bucket: string): void {

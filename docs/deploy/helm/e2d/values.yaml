@@ -80,7 +80,8 @@ backup:
 
 # Starts a new cluster from other data, instead of empty. It is only read, and can stay set.
 restoreFrom:
-  # Another cluster's backup store, or the path of a snapshot file in every pod.
+  # Another cluster's backup store, or the path of a snapshot file in every pod. With
+  # ?as-of=2026-11-21T10:00:00Z, a versioned S3 bucket is read as it was then.
   url: ""
   # A revision, a time or a snapshot ID. Empty means the latest.
   point: ""

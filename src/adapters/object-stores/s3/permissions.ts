@@ -19,6 +19,7 @@ const actions: Readonly<Record<string, string>> = {
 const inputSchema = z.object({
   Bucket: z.string(),
   Key: z.string().optional(),
+  VersionId: z.string().optional(),
   Prefix: z.string().optional(),
 });
 
@@ -34,8 +35,9 @@ export function trackPermissions(s3: S3, region: string): void {
       (args) =>
         next(args).catch((error: unknown) => {
           const [action, input] = [actions[commandName], inputSchema.safeParse(args.input).data];
+          const suffix = input?.VersionId === undefined ? '' : 'Version';
           if (error instanceof Error && action !== undefined && input !== undefined)
-            permissions.set(error, `${action} on ${resourceOf(input, region)}`);
+            permissions.set(error, `${action}${suffix} on ${resourceOf(input, region)}`);
           throw error;
         }),
     { step: 'initialize', name: 'trackPermissions' },

@@ -112,9 +112,15 @@ export async function listS3Page(
 export interface Download {
   readonly bucket: S3Bucket;
   readonly key: string;
+  /** Absent for the current version. */
+  readonly versionId?: string;
   /** The name that the caller uses for the object. */
   readonly name: string;
   readonly signal: AbortSignal;
+}
+
+function objectOf({ bucket, key, versionId }: Download) {
+  return { Bucket: bucket.name, Key: key, VersionId: versionId };
 }
 
 function errorContext({ bucket, name }: Download) {
@@ -134,15 +140,15 @@ function toObjectResponse(output: GetObjectCommandOutput, download: Download): O
 
 /** Starts a download. Resolves when the response begins, which shows that the object exists. */
 export async function download(target: Download): Promise<Readable> {
-  const { bucket, key, signal } = target;
+  const { bucket, versionId, signal } = target;
   const { doing } = errorContext(target);
   const output = await bucket
-    .call(
-      doing,
-      (options) => bucket.s3.getObject({ Bucket: bucket.name, Key: key }, options),
-      signal,
-    )
-    .catch((error: unknown) => nullIfDeniedAsMissing(error, { ...target, doing }));
+    .call(doing, (options) => bucket.s3.getObject(objectOf(target), options), signal)
+    .catch((error: unknown) => {
+      // A listing of the current objects says nothing about an old version.
+      if (versionId !== undefined) throw error;
+      return nullIfDeniedAsMissing(error, { ...target, doing });
+    });
   if (output === null) throw storeError('missing', errorContext(target));
   // SeaweedFS answers for a directory with an empty body and an empty ETag.
   if (output.ETag === '""' && output.ContentLength === 0) {
@@ -159,8 +165,10 @@ export async function download(target: Download): Promise<Readable> {
 
 /** Requests the rest of the object. The ETag detects whether it was replaced. */
 async function resumeDownload(target: Download, offset: number, etag: string): Promise<Readable> {
-  const { bucket, key, signal } = target;
-  const rangeRequest = { Bucket: bucket.name, Key: key, Range: `bytes=${offset}-`, IfMatch: etag };
+  const { bucket, versionId, signal } = target;
+  // A version cannot be replaced, so it needs no condition.
+  const IfMatch = versionId === undefined ? etag : undefined;
+  const rangeRequest = { ...objectOf(target), Range: `bytes=${offset}-`, IfMatch };
   try {
     const output = await bucket.send(
       (options) => bucket.s3.getObject(rangeRequest, options),

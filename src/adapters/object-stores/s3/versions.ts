@@ -92,7 +92,7 @@ function isDenied(error: unknown): boolean {
 }
 
 /** A service without versioning rejects the request as it rejects any unknown feature. */
-function hasNoVersions(error: unknown): boolean {
+export function hasNoVersions(error: unknown): boolean {
   if (!(error instanceof E2dError)) return false;
   const { status } = failureOf(error.cause);
   return status === 404 || status === 405 || isConditionUnsupported(error.cause);

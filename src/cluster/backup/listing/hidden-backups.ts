@@ -76,9 +76,9 @@ function hiddenMessage(key: string, place: string): string {
   return (
     'Deleted backups still exist behind delete markers, such as ' +
     `"${sanitize(truncateText(key, 300))}". To use ` +
-    say`them, ${{ action: 'stop', on: 'nodes without data' }}, remove the delete markers ` +
-    '(see "Hidden backups" in docs/backup/stores.md), ' +
-    say`and ${{ action: 'start-again', on: 'them' }}. If they were deleted on purpose, ` +
+    say`them, set ${option('restore-from')} to '${place}?as-of=TIME' with a time before the ` +
+    'deletion (see docs/backup/stolen-credentials.md). For that, or if they were deleted on ' +
+    'purpose, ' +
     say`set ${option('snapshot-backup-url')} to an unused prefix, such as ${place}/2.`
   );
 }

@@ -211,6 +211,7 @@ export class Catalogue {
         ? await withLaterChanges(this.store.objects, ordered, { signal })
         : ordered,
       problems: [
+        ...(this.store.past?.caveats() ?? []),
         ...hidden.problems,
         ...readings.flatMap(({ problems }) => problems),
         ...inaccessible.map(({ problem }) => problem),

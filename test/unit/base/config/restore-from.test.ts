@@ -99,3 +99,18 @@ test('a time without a zone is told what it lacks', async () => {
   const flags = { 'restore-from': 'a.db', 'restore-point': '2026-11-21T10:00:00' };
   expect(await refusal({ flags })).toContain('with Z or an offset');
 });
+
+test('the past of a bucket is a source, but not of the own backup store', async () => {
+  const url = 's3://production/e2d?as-of=2020-01-01T11:00:00+01:00';
+  const source = url.replace('?', '?region=eu-west-1&');
+  const { restoreFrom } = await load({ flags: { ...own, 'restore-from': source } });
+  expect(restoreFrom?.snapshots).toMatchObject({ url, store: { s3: { region: 'eu-west-1' } } });
+  for (const [flags, problem] of [
+    [{ 'restore-from': url, 'snapshot-backup-url': 's3://production/e2d/' }, 'an unused prefix'],
+    [{ 'restore-from': url.replace('2020', '2999') }, '2999-01-01T10:00:00Z is in the future'],
+    [{ 'restore-from': `${url}&as-of=2021-01-01T10:00:00Z` }, 'invalid parameter'],
+    [{ 'snapshot-backup-url': url }, 'is read-only'],
+  ] as const) {
+    expect(await refusal({ flags })).toContain(problem);
+  }
+});

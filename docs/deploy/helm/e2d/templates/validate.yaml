@@ -25,7 +25,7 @@
 {{- if and $source.point (not (regexMatch $points (include "e2d.text" $source.point))) -}}
 {{- fail "restoreFrom.point must be latest, a revision, a snapshot ID, or a time with Z or an offset, such as 2026-11-21T10:00:00Z." -}}
 {{- end -}}
-{{- $ignored := "^file://|/+$" -}}
+{{- $ignored := "^file://|/*[?]as-of=[^&]*$|/+$" -}}
 {{- if and $source.url .Values.backup.url (eq (regexReplaceAll $ignored $source.url "") (regexReplaceAll $ignored .Values.backup.url "")) -}}
 {{- fail "restoreFrom.url is this release's own backup store. Give a copy its own backup.url." -}}
 {{- end -}}
