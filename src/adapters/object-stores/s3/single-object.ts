@@ -39,6 +39,8 @@ export class SingleObjectFinder {
     this.#denial = null;
     const found = await requestHead(target).catch((error: unknown) => this.#ignore(error, target));
     if (found === null) return null;
+    // In a versioned bucket, SeaweedFS answers for the prefix's directory as for an empty object.
+    if (found.ContentLength === 0 && bucket.server.startsWith('SeaweedFS')) return null;
     return {
       name: key,
       sizeBytes: found.ContentLength ?? 0,
