@@ -168,6 +168,6 @@ describe.skipIf(!seaweedFs.isInstalled)('SeaweedFS', () => {
     node.start('--restore-from', past, ...storeAt(`${url}/2`));
     await cluster.isHealthy();
     expect(await node.gateway.list('/data/')).toEqual(written);
-    expect(node.log).toContain(`creating the cluster from ${past}`);
+    expect(node.log).toContain(`Creating the cluster from ${past}`);
   });
 });
