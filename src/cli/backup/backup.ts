@@ -53,7 +53,10 @@ async function loadBackupConfig(invocation: Invocation) {
   refuseAsOf(values['snapshot-backup-url']);
   const runtimeProblem = codeGenerationProblem();
   if (runtimeProblem !== null) throw usageError(runtimeProblem.problem, invocation);
-  const { urls, files, clientCertFile, credentials } = externalEtcdOf(invocation, { values, environment });
+  const { urls, files, clientCertFile, credentials } = externalEtcdOf(invocation, {
+    values,
+    environment,
+  });
   if (values['snapshot-backup-url'] === undefined) {
     throw usageError('--snapshot-backup-url is required.', invocation);
   }

@@ -1,16 +1,16 @@
-import type { Clock } from '../../base/clock/clock.ts';
+import type { Timers } from '../../base/clock/clock.ts';
 import { startPolling } from '../../base/clock/polling.ts';
 import type { Log } from '../../base/log/create-log.ts';
 
 const checkEveryMs = 5_000;
 /**
  * How long the new files get to appear. If one is missing when the container starts, containerd
- * creates a directory in its place on the node. So e2d does not restart while the old ones are good.
+ * creates a directory in its place on the node. So good credentials cause no restart.
  */
 const graceMs = { rejected: 60_000, expiring: 3_600_000, good: Infinity } as const;
 
 interface WatchDeps {
-  readonly clock: Clock;
+  readonly clock: Timers;
   readonly log: Pick<Log, 'warn'>;
   /** Changes when a file that is mounted by itself is moved or deleted on the node. */
   readonly mountSources: () => string;

@@ -11,7 +11,12 @@ import { callE2d } from '../../support/call-e2d.ts';
 import { ApiClient, type Manifest } from '../../support/kubernetes/api-client.ts';
 import { hasKubernetes } from '../../support/kubernetes/binaries.ts';
 import { ControlPlane } from '../../support/kubernetes/control-plane.ts';
-import { everyFeature, hasHelm, renderChart } from '../../support/kubernetes/helm.ts';
+import {
+  everyFeature,
+  hasHelm,
+  renderBackupChart,
+  renderChart,
+} from '../../support/kubernetes/helm.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import { identityOf, waitForNewLineage } from '../../support/recovery.ts';
 import { TestNode } from '../../support/test-node.ts';
@@ -289,9 +294,9 @@ describe.skipIf(!hasKubernetes || !hasHelm)('the Helm chart', () => {
     const labels = { 'pod-security.kubernetes.io/warn': 'restricted' };
     const metadata = { name: 'chart', labels };
     await plane.api.apply({ apiVersion: 'v1', kind: 'Namespace', metadata });
-    const warningsOf = async (values: typeof everyFeature) => {
+    const warningsOf = async (values: typeof everyFeature, render = renderChart) => {
       const warnings: string[] = [];
-      for (const { yaml, manifest } of renderChart(values)) {
+      for (const { yaml, manifest } of render(values)) {
         if (needsOtherProduct(manifest)) continue;
         const { status, text, warning } = await plane.api.validate(manifest, yaml);
         expect(status, `${manifest.kind}: ${text}`).toBeLessThan(300);
@@ -299,6 +304,12 @@ describe.skipIf(!hasKubernetes || !hasHelm)('the Helm chart', () => {
       }
       return warnings;
     };
+    const anyEtcd = { endpoints: ['https://etcd.test'], tls: { existingSecret: 'etcd' } };
+    expect(await warningsOf(anyEtcd, renderBackupChart)).toEqual([]);
+    const onNode = { preset: 'rke2', heartbeat: { existingSecret: 'alarm' } };
+    expect(await warningsOf(onNode, renderBackupChart)).toEqual([
+      expect.stringMatching(/^Deployment: .*hostPath/),
+    ]);
     expect(await warningsOf({})).toEqual([]);
     expect(await warningsOf(everyFeature)).toEqual([]);
     expect(await warningsOf({ securityContext: { allowPrivilegeEscalation: true } })).toEqual([

@@ -71,3 +71,10 @@ export function renderChart(
     .filter((yaml) => /^apiVersion:/m.test(yaml))
     .map((yaml) => ({ yaml, manifest: manifestSchema.parse(parse(yaml)) }));
 }
+
+/** Like `renderChart`, for the chart that runs `e2d backup`. */
+export function renderBackupChart(values: ChartValues): readonly RenderedObject[] {
+  const backup = { url: 's3://backups/etcd', credentialsSecret: 's3', encryptionKeySecret: 'key' };
+  const chart = `${chartDirectory}-backup`;
+  return renderChart({ backup, ...values }, { release: 'e2d-backup', chart });
+}

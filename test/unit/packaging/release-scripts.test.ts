@@ -267,7 +267,11 @@ describe('publishing', () => {
   test.each([
     ['another image', 2, { image: 'echo other' }],
     ['another chart', 2, { chart: `echo sha256:${sha256Of('other')}` }],
-    ['another backup chart', 2, { chart: `case $* in *-backup:*) echo a ;; *) ${missing} ;; esac` }],
+    [
+      'another backup chart',
+      2,
+      { chart: `case $* in *-backup:*) echo a ;; *) ${missing} ;; esac` },
+    ],
     ['an outage', 1, { chart: 'echo connection refused >&2; exit 1' }],
     ['this build', 0, { image: 'printf list', chart: `echo [sha256:${sha256Of('chart')}]` }],
   ])('pushes nothing if the registry has %s, and exits with %i', async (_, code, registry) => {

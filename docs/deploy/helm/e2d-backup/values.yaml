@@ -36,8 +36,8 @@ backup:
 config: {}
 
 scratch:
-  # The most that the pod keeps on the node's disk, in Gi. Allow 3.2 times the database, plus 1.5 GB.
-  # A restore test that does not fit is skipped with a warning.
+  # The pod's limit on the node's disk, in Gi. Allow 3.2 times the database, plus 1.5 GB. A restore
+  # test that does not fit is skipped with a warning. Once it is overdue, the backup is unhealthy.
   size: 5Gi
 
 # Allow 256 MiB plus the size of the database: docs/operations/sizing.md.
