@@ -5,6 +5,7 @@ import { segmentFilesIn } from '../cluster/backup/change-log/segment-files.ts';
 import { databaseScanIn } from '../cluster/backup/digests/scan-database.ts';
 import { storeRecordAt } from '../cluster/backup/listing/store-record.ts';
 import { openSnapshots } from '../cluster/backup/open-snapshots.ts';
+import { secretsWarning } from '../cluster/backup/reports/secrets-warning.ts';
 import { withTestMarker } from '../cluster/backup/retention/test-marker.ts';
 import type { MarkerLocation } from '../cluster/disk/machine-marker.ts';
 import { runRestoreTest } from '../cluster/restore/restore-test.ts';
@@ -25,6 +26,7 @@ export function realBackupHost(deps: BackupHostDeps): BackupHost {
     record: storeRecordAt(deps.node),
     environment: { scan: databaseScanIn(deps.stateDir) },
     files: segmentFilesIn(deps.stateDir),
+    warnOfSecrets: secretsWarning(),
     etcdVersion: async (signal) => (await deps.binaries(signal)).version,
     runRestoreTest: (snapshotId, snapshots, signal) =>
       withTestMarker(

@@ -4,6 +4,7 @@ import type { ReadLineageGap } from './change-log/continuity-watch.ts';
 import type { SegmentFiles } from './change-log/segment-files.ts';
 import type { StoreRecord } from './listing/store-record.ts';
 import type { OpenSnapshots, openSnapshots } from './open-snapshots.ts';
+import type { SecretsWarning } from './reports/secrets-warning.ts';
 import type { SaveEnvironment } from './snapshots/save-snapshot.ts';
 
 /** Everything that the backup code needs from its machine. The simulation replaces it. */
@@ -15,6 +16,8 @@ export interface BackupHost {
   readonly environment?: SaveEnvironment;
   /** Only for the status of `e2d backup`. */
   readonly readLineageGap?: ReadLineageGap;
+  /** Only for a process that has a log. */
+  readonly warnOfSecrets?: SecretsWarning;
   etcdVersion(signal: AbortSignal): Promise<string>;
   runRestoreTest(
     snapshotId: string,

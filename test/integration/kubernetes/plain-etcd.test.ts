@@ -1,6 +1,8 @@
-import { onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { BackupProcess } from '../../support/backup-process.ts';
 import { hasKubernetes } from '../../support/kubernetes/binaries.ts';
 import { ControlPlane } from '../../support/kubernetes/control-plane.ts';
+import { fileTestStore } from '../../support/shelf.ts';
 import { explainUsage } from './explain-usage.ts';
 import { findWriters } from './likely-writers.ts';
 import { recoverNamespace } from './namespace-recovery.ts';
@@ -14,6 +16,16 @@ test.skipIf(!hasKubernetes)(
     await recoverNamespace(plane);
     await findWriters(plane);
     await explainUsage(plane);
+    await warnsOfSecrets(plane);
   },
   600_000,
 );
+
+async function warnsOfSecrets({ etcdFlags }: ControlPlane): Promise<void> {
+  const { shelf, remove } = fileTestStore();
+  const flags = [...shelf.access, ...etcdFlags, '--snapshot-verify-interval', 'off'];
+  const unencrypted = new BackupProcess(flags);
+  onTestFinished(() => unencrypted.destroy().finally(remove));
+  await unencrypted.hasStored(1);
+  await expect.poll(() => unencrypted.log.match(/contains Kubernetes Secrets/g)).toHaveLength(1);
+}

@@ -5,6 +5,7 @@ import { newestIfCurrent, storedLineageState } from '../../../../machines/backup
 import { votersKeyOf, votersOf } from '../../../../machines/quorum.ts';
 import type { Clock } from '../../../base/clock/clock.ts';
 import type { SnapshotConfig } from '../../../base/config/node-config.ts';
+import type { BackupHost } from '../backup-host.ts';
 import type { ContinuousBackup } from '../change-log/continuous-backup.ts';
 import { findLogToContinue } from '../change-log/find-log-to-continue.ts';
 import type { HistoryVerdict } from '../digests/compare-history.ts';
@@ -22,7 +23,7 @@ import { whileProgressing } from './while-progressing.ts';
 /** Retention may keep this many snapshots beyond the configured count, for other reasons. */
 const extraSnapshots = 10;
 
-interface TakerDeps extends Pick<TakeRequest, 'environment'> {
+interface TakerDeps extends Pick<TakeRequest, 'environment'>, Pick<BackupHost, 'warnOfSecrets'> {
   readonly config: SnapshotConfig;
   readonly clock: Clock;
   readonly open: () => Promise<OpenSnapshots>;
@@ -85,6 +86,8 @@ export class SnapshotTaker {
     // S34: without this, a node that lacks the key could report an old backup as the current one.
     const write = { lineage: request.lineage, key: snapshots.encryptionKey, listing, signal };
     await refuseDroppedEncryption(snapshots, write);
+    if (snapshots.encryptionKey === null)
+      void this.#deps.warnOfSecrets?.(request.endpoint, { warn: this.#deps.onProblem, signal });
     if (listing.mark === null) await this.#deps.memory.markStore(signal);
     const lineageSnapshots = snapshotsByLineage(listing.entries).get(request.lineage) ?? [];
     const lineageState = storedLineageState(listing, request.lineage);

@@ -250,6 +250,17 @@ test('S26: does not take an older deletion for the most recent one across a gap'
   expect(await etcd.get('/gap/a')).toBeNull();
 });
 
+test('a node warns that its unencrypted backup has the Secrets of Kubernetes', async () => {
+  const node = cluster.node(0);
+  const warning = /contains Kubernetes Secrets/;
+  expect(node.log).not.toMatch(warning);
+  await put('/registry/namespaces/default', object('default'));
+  await node.killE2d();
+  node.start();
+  await node.hasLogged(warning, 60_000);
+  await node.isSettled();
+});
+
 test("S22: without e2d, both commands write to the node's own etcd, and to no other cluster", async () => {
   const node = cluster.node(0);
   await takeSnapshot();
