@@ -177,6 +177,11 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
     sentence: 'The key did not exist at the requested point in time.',
     remedy: 'Run "e2d snapshot log" to see its changes, then choose another point with --at.',
   },
+  E2D_OBJECT_NAME: {
+    exit: 2,
+    sentence: 'The name matches no Kubernetes object in the backup, or more than one.',
+    remedy: 'Pass one of the listed candidates, or the etcd key of the object.',
+  },
   E2D_KUBERNETES_SERVICE: {
     exit: 1,
     sentence:

@@ -25,7 +25,7 @@ import {
   tls,
 } from '../common-flags.ts';
 import { pointInTime, pointInTimeFlags, startPoint } from './point-in-time-flags.ts';
-import { kubernetesPrefixFlag, selectorFlags } from './selector-flags.ts';
+import { kubernetesPrefixFlag, objectSelectorFlags, selectorFlags } from './selector-flags.ts';
 
 const retention = pick(
   'Retention',
@@ -180,7 +180,7 @@ export const snapshotCommands: readonly Command[] = [
     printsData: true,
     summary: 'list key changes over time, using only the backup store',
     flags: {
-      ...selectorFlags,
+      ...objectSelectorFlags,
       deletions: option(toggle, { help: 'show only deletions' }),
       'skip-routine': option(toggle, {
         help: "leave out Kubernetes Leases and Events, and e2d's own keys",
@@ -200,6 +200,7 @@ export const snapshotCommands: readonly Command[] = [
       ...nodeSelectionFlags,
       json,
     },
+    argument: { name: 'TYPE/NAME', many: true, optional: true },
     examples: [
       {
         does: 'Find out when a key was deleted',
@@ -207,7 +208,7 @@ export const snapshotCommands: readonly Command[] = [
       },
       {
         does: 'Show who changed what in a Kubernetes object',
-        line: 'e2d snapshot log --since 24h --key /registry/deployments/shop/web --yaml',
+        line: 'e2d snapshot log deployment/web --namespace shop --since 24h --yaml',
       },
     ],
     load: () => import('./log.ts'),
@@ -251,6 +252,9 @@ export const snapshotCommands: readonly Command[] = [
       }),
       yaml: option(toggle, { help: 'show a Kubernetes object as YAML' }),
       ...showSecrets,
+      namespace: option(selectorFlags.namespace.kind, {
+        help: 'Kubernetes namespace of TYPE/NAME',
+      }),
       ...kubernetesPrefixFlag,
       lineage,
       ...store,
@@ -259,11 +263,11 @@ export const snapshotCommands: readonly Command[] = [
       ...ownEtcd,
       ...nodeSelectionFlags,
     },
-    argument: { name: 'KEY' },
+    argument: { name: 'KEY|TYPE/NAME' },
     examples: [
       {
         does: 'Show a Kubernetes object',
-        line: 'e2d snapshot get-key /registry/deployments/shop/web --yaml',
+        line: 'e2d snapshot get-key deployment/web --namespace shop --yaml',
       },
       {
         does: 'Restore a key to its value of ten minutes ago',
@@ -276,7 +280,7 @@ export const snapshotCommands: readonly Command[] = [
     words: ['snapshot', 'restore-keys'],
     summary: 'write deleted keys or a Kubernetes namespace back into the cluster',
     flags: {
-      ...selectorFlags,
+      ...objectSelectorFlags,
       at: option(pointInTime, {
         help: 'point in time to restore: a revision, ID@REVISION, a timestamp, or an age such as 10m',
         defaultNote: 'just before the most recent deletion began',
@@ -302,11 +306,15 @@ export const snapshotCommands: readonly Command[] = [
       ...nodeSelectionFlags,
       json,
     },
-    argument: { name: 'KEY', many: true, optional: true },
+    argument: { name: 'KEY|TYPE/NAME', many: true, optional: true },
     examples: [
       {
         does: 'Restore a deleted Kubernetes namespace',
         line: 'e2d snapshot restore-keys --namespace shop',
+      },
+      {
+        does: 'Restore one deleted Kubernetes object',
+        line: 'e2d snapshot restore-keys deployment/web --namespace shop',
       },
       {
         does: 'Reset a prefix to its values of ten minutes ago',

@@ -15,7 +15,7 @@ import { isOn, usageError } from '../own-flags.ts';
 import { type BackupHistory, withBackupHistory } from './backup-history.ts';
 import { toPointInTime } from './point-in-time.ts';
 import { pointInTime } from './point-in-time-flags.ts';
-import { readFilter } from './read-selector.ts';
+import { readFilter, readListedKeys } from './read-selector.ts';
 import { readYamlFlags } from './read-yaml-flags.ts';
 import type { YamlOptions } from './render-yaml.ts';
 import { printWarnings } from './session.ts';
@@ -38,7 +38,7 @@ interface Point {
 /** Shows which keys differ between two points in time, using only the backup store. */
 export async function run(invocation: Invocation): Promise<number> {
   const yaml = readYamlFlags(invocation, 'json');
-  const { selection, matches } = await readFilter(invocation);
+  const { selection, matches } = readFilter(invocation, await readListedKeys(invocation));
   return withBackupHistory(invocation, async (backupHistory) => {
     const points: Point[] = [];
     for (const text of invocation.args) {

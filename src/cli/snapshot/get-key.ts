@@ -12,16 +12,22 @@ import type { Invocation } from '../command.ts';
 import { refuseChangeInObserveMode } from '../etcd/own-cluster.ts';
 import { formatSize } from '../output/amounts.ts';
 import { commandLineWith } from '../output/command-line.ts';
-import { commandFlag, isOn } from '../own-flags.ts';
+import { commandFlag, isOn, usageError } from '../own-flags.ts';
 import { type BackupHistory, withBackupHistory } from './backup-history.ts';
 import { keyContextOf, readAt, readRequest, withRestoreContext } from './key-session.ts';
+import { withObjectKeys } from './object-names.ts';
 import { readYamlFlags } from './read-yaml-flags.ts';
 
 /** Recovers one key from the backup store. Contacts the cluster only to write it, with `--put`. */
-export async function run(invocation: Invocation): Promise<number> {
-  const name = invocation.argument ?? '';
-  const yaml = readYamlFlags(invocation, 'put');
-  return withBackupHistory(invocation, async (history) => {
+export async function run(typed: Invocation): Promise<number> {
+  const yaml = readYamlFlags(typed, 'put');
+  return withBackupHistory(typed, async (history) => {
+    const invocation = await withObjectKeys(typed, history);
+    const name = invocation.argument ?? '';
+    if (commandFlag('namespace', invocation) !== undefined) {
+      const problem = `${sanitize(name)} is an etcd key. Omit --namespace, or pass an object as TYPE/NAME.`;
+      throw usageError(problem, invocation);
+    }
     if (isOn('put', invocation)) return put(name, history, invocation);
     const value = await readKey(
       { name, at: readAt(invocation) },

@@ -14,6 +14,7 @@ import { compactionKey } from '../../adapters/kubernetes/holds-kubernetes.ts';
 import { isRoutine } from '../../adapters/kubernetes/resources.ts';
 import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { quoteRejected } from '../../base/errors/redact-text.ts';
 import { refusalToError } from '../../cluster/backup/change-log/follow-plan.ts';
 import { nameOfPoint } from '../../cluster/backup/change-log/point-names.ts';
 import {
@@ -28,12 +29,13 @@ import { pointName } from '../../cluster/restore-keys/request.ts';
 import { isReserved, type Selector, selectorOf } from '../../cluster/restore-keys/selector.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
-import { commandFlag, isOn } from '../own-flags.ts';
+import { commandFlag, isOn, usageError } from '../own-flags.ts';
 import { type BackupHistory, withBackupHistory } from './backup-history.ts';
 import { ChangeDiffs } from './change-diffs.ts';
+import { mayNameObject, withObjectKeys } from './object-names.ts';
 import { wallTimeOf } from './point-in-time.ts';
 import type { GivenPoint } from './point-in-time-flags.ts';
-import { readFilter } from './read-selector.ts';
+import { readFilter, readListedKeys } from './read-selector.ts';
 import { readYamlFlags } from './read-yaml-flags.ts';
 import { describeEvent, describeGap } from './render-changes.ts';
 
@@ -41,14 +43,21 @@ import { describeEvent, describeGap } from './render-changes.ts';
 type Start = PointInTime & { readonly from?: string };
 
 /** Shows which keys changed when. Uses only the backup store, so the cluster may be gone. */
-export async function run(invocation: Invocation): Promise<number> {
-  const { terminal } = invocation;
-  const yaml = readYamlFlags(invocation, 'json');
-  const selector = await readLogFilter(invocation);
-  const showsPuts = !isOn('deletions', invocation);
-  const since = readSince(invocation);
-  const render = isOn('json', invocation) ? asJson : asLines;
-  return withBackupHistory(invocation, async (backupHistory) => {
+export async function run(typed: Invocation): Promise<number> {
+  const { terminal } = typed;
+  const yaml = readYamlFlags(typed, 'json');
+  const listed = await readListedKeys(typed);
+  const other = typed.args.find((argument) => !mayNameObject(argument));
+  if (other !== undefined) {
+    const problem = `${quoteRejected(other)} must have the form TYPE/NAME. Pass a key with --key.`;
+    throw usageError(problem, typed);
+  }
+  const showsPuts = !isOn('deletions', typed);
+  const since = readSince(typed);
+  const render = isOn('json', typed) ? asJson : asLines;
+  return withBackupHistory(typed, async (backupHistory) => {
+    const invocation = await withObjectKeys(typed, backupHistory, { expectsObjects: true });
+    const selector = readLogFilter(invocation, [...invocation.args, ...listed]);
     const diffs =
       yaml && new ChangeDiffs({ ...yaml, selector, showsPuts }, backupHistory, terminal);
     // A progress line would mix with the changes, which are printed as they are read.
@@ -86,8 +95,8 @@ export async function run(invocation: Invocation): Promise<number> {
   });
 }
 
-async function readLogFilter(invocation: Invocation): Promise<Selector> {
-  const selector = await readFilter(invocation);
+function readLogFilter(invocation: Invocation, names: readonly string[]): Selector {
+  const selector = readFilter(invocation, names);
   if (!isOn('skip-routine', invocation)) return selector;
   // Without other selectors, `selector.root` is only the default.
   const { root } = selectorOf({
@@ -193,7 +202,9 @@ function diffAdvice(ends: readonly RestorePoint[], history: BackupHistory, invoc
   const command = { ...invocation.command, words: ['snapshot', 'diff'] };
   const args = ends.map((point) => pointName(point, history));
   const logFlags = ['since', 'deletions', 'skip-routine'];
-  const line = commandLineWith('', { ...invocation, command, args }, logFlags);
+  const keys = invocation.args.map((text) => ({ option: 'key', origin: '--key', text }));
+  const flags = { ...invocation.flags, given: [...keys, ...invocation.flags.given] };
+  const line = commandLineWith('', { command, flags, args }, logFlags);
   return `To see what changed in that gap, run: ${line.trimEnd()}\n`;
 }
 

@@ -7,33 +7,50 @@ import { commandFlag, refuseBadFlags, usageError } from '../own-flags.ts';
 /** Enough for the names of a million Kubernetes objects. */
 const maxListBytes = 128 * 1024 * 1024;
 
-/** Reads the flags that select keys. Returns null if they and `names` select nothing. */
-export async function readSelector(
-  invocation: Invocation,
-  given: readonly string[] = [],
-): Promise<Selector | null> {
+/** Checks the flags that select keys, and reads the literal keys. It may consume standard input. */
+export async function readListedKeys(invocation: Invocation): Promise<readonly string[]> {
   // An invalid selector must not be taken for an absent one.
   refuseBadFlags(invocation);
-  for (const flag of ['namespace', 'keys-from']) {
-    if (invocation.flags.given.filter(({ option }) => option === flag).length > 1)
-      throw usageError(`Pass --${flag} only once. Run one command for each value.`, invocation);
-  }
-  const listOf = (flag: string) => (commandFlag(flag, invocation) as string[] | undefined) ?? [];
-  const names = [...given, ...listOf('key'), ...(await readKeyList(invocation))];
-  const prefixes = listOf('prefix');
-  const namespace = (commandFlag('namespace', invocation) as string | undefined) ?? null;
+  readNamespace(invocation);
+  return [...listOf('key', invocation), ...(await readKeyList(invocation))];
+}
+
+export function readNamespace(invocation: Invocation): string | null {
+  return singleFlag('namespace', invocation) ?? null;
+}
+
+/** Combines `names` with the other flags that select keys. Throws if they select nothing. */
+export function readSelector(invocation: Invocation, names: readonly string[]): Selector {
+  const selector = selectorIfAny(invocation, names);
+  if (selector !== null) return selector;
+  const problem = 'Select keys by name, or with --prefix, --keys-from or --namespace.';
+  throw usageError(problem, invocation);
+}
+
+/** Like `readSelector`, but selects all keys by default. */
+export function readFilter(invocation: Invocation, names: readonly string[]): Selector {
+  return selectorIfAny(invocation, names) ?? selectorOf({ prefixes: [''] });
+}
+
+function selectorIfAny(invocation: Invocation, names: readonly string[]): Selector | null {
+  const [prefixes, namespace] = [listOf('prefix', invocation), readNamespace(invocation)];
   if (names.length === 0 && prefixes.length === 0 && namespace === null) return null;
   const kubernetesPrefix = commandFlag('kubernetes-prefix', invocation) as string;
   return selectorOf({ names, prefixes, namespace, kubernetesPrefix });
 }
 
-/** Like `readSelector`, but selects all keys by default. */
-export async function readFilter(invocation: Invocation): Promise<Selector> {
-  return (await readSelector(invocation)) ?? selectorOf({ prefixes: [''] });
+function listOf(flag: string, invocation: Invocation): readonly string[] {
+  return (commandFlag(flag, invocation) as string[] | undefined) ?? [];
+}
+
+function singleFlag(flag: string, invocation: Invocation): string | undefined {
+  if (invocation.flags.given.filter(({ option }) => option === flag).length > 1)
+    throw usageError(`Pass --${flag} only once. Run one command for each value.`, invocation);
+  return commandFlag(flag, invocation) as string | undefined;
 }
 
 async function readKeyList(invocation: Invocation): Promise<readonly string[]> {
-  const path = commandFlag('keys-from', invocation) as string | undefined;
+  const path = singleFlag('keys-from', invocation);
   if (path === undefined) return [];
   const source = path === '-' ? 'standard input' : path;
   const reading =

@@ -21,21 +21,22 @@ import { countOf } from '../output/amounts.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
 import { StepProgress } from '../output/step-progress.ts';
-import { isOn, isVerbose, usageError } from '../own-flags.ts';
+import { isOn, isVerbose } from '../own-flags.ts';
 import { withBackupHistory } from './backup-history.ts';
 import { readRequest, withRestoreContext } from './key-session.ts';
-import { readSelector } from './read-selector.ts';
+import { withObjectKeys } from './object-names.ts';
+import { readListedKeys, readSelector } from './read-selector.ts';
 import { renderJson, renderPreview, renderRefusals } from './render-keys.ts';
 
 /** Writes selected keys from the backup store into the running cluster. */
-export async function run(invocation: Invocation): Promise<number> {
-  const selector = await readSelector(invocation, invocation.args);
-  if (selector === null) {
-    const problem = 'Select keys by name, or with --prefix, --keys-from or --namespace.';
-    throw usageError(problem, invocation);
-  }
-  return withBackupHistory(invocation, (history) => {
-    refuseChangeInObserveMode(invocation, history);
+export async function run(typed: Invocation): Promise<number> {
+  const listed = await readListedKeys(typed);
+  const literal = readSelector(typed, [...typed.args, ...listed]);
+  return withBackupHistory(typed, async (history) => {
+    refuseChangeInObserveMode(typed, history);
+    const invocation = await withObjectKeys(typed, history);
+    const selector =
+      invocation === typed ? literal : readSelector(invocation, [...invocation.args, ...listed]);
     return withRestoreContext(history, invocation, (context) => {
       // The plan of a large restore stays in memory until the end.
       if (invocation.terminal.ownsProcess) minimizeHeapGrowth();

@@ -34,3 +34,11 @@ export const selectorFlags = {
   ),
   ...kubernetesPrefixFlag,
 };
+
+/** For the commands that also take kubectl's names. */
+export const objectSelectorFlags = {
+  ...selectorFlags,
+  namespace: option(selectorFlags.namespace.kind, {
+    help: 'Kubernetes namespace of TYPE/NAME; without such a name, select it and all its objects',
+  }),
+};

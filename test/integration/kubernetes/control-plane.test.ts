@@ -22,6 +22,7 @@ import { identityOf, waitForNewLineage } from '../../support/recovery.ts';
 import { TestNode } from '../../support/test-node.ts';
 import { longTimeoutFlags } from '../../support/total-loss.ts';
 import { recoverNamespace } from './namespace-recovery.ts';
+import { useObjectNames } from './object-names.ts';
 import { recoverOwnerChains, storageFlags } from './owner-chains.ts';
 import { shippedManifests } from './shipped-manifests.ts';
 
@@ -121,6 +122,8 @@ describe.skipIf(!hasKubernetes)('a running control plane', () => {
     400_000,
   );
 
+  test('has its objects read and restored by the names of kubectl', () => useObjectNames(plane));
+
   test('loses no object and keeps serving when the etcd leader loses its disk', async () => {
     const { api, cluster, apiServer } = plane;
     const { pid } = apiServer;
@@ -164,6 +167,7 @@ describe.skipIf(!hasKubernetes)('a running control plane', () => {
     expect(await podUids('total-loss')).toEqual(pods);
     await scale('total-loss', 3);
     expect([apiServer.pid, controllerManager.pid]).toEqual(pids);
+    for (const node of cluster.nodes) expect(node.log).not.toContain('contains Kubernetes Secrets');
   });
 });
 

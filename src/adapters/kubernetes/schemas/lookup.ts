@@ -44,3 +44,12 @@ function parseField(text: string, apiVersion: string): FieldSchema {
     empty: mark === '' ? 'keep' : mark === '?' ? 'omit' : 'null',
   };
 }
+
+/** Lists the messages that have object metadata. The core group is the empty string. */
+export function builtInKinds(): { group: string; version: string; kind: string }[] {
+  return [...lines].flatMap(([message = '', line]) => {
+    if (!line.includes(':metadata:meta.k8s.io/v1.ObjectMeta')) return [];
+    const [, group = '', version = '', kind = ''] = /^(?:(.+)\/)?(\w+)\.(\w+)$/.exec(message) ?? [];
+    return [{ group, version, kind }];
+  });
+}

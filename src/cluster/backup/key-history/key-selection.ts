@@ -10,6 +10,8 @@ export interface KeySelection {
   readonly prefixes: readonly string[];
   /** A whole path component after a slash, such as a Kubernetes namespace. */
   readonly component: string | null;
+  /** What follows the last slash, in latin1, such as the name of a Kubernetes object. */
+  readonly baseNames?: ReadonlySet<string>;
 }
 
 export const allKeys: KeySelection = { names: [], prefixes: [''], component: null };
@@ -26,6 +28,7 @@ export function matcherOf(selection: KeySelection): (key: string) => boolean {
   const component = selection.component === null ? null : `/${latin1Of(selection.component)}/`;
   return (key) =>
     names.has(key) ||
+    selection.baseNames?.has(key.slice(key.lastIndexOf('/') + 1)) ||
     prefixes.some((prefix) => key.startsWith(prefix)) ||
     (component !== null && `${key}/`.includes(component));
 }
