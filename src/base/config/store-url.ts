@@ -24,7 +24,7 @@ export interface S3Location extends CloudLocation<'s3'> {
   readonly regionHint: string | null;
   /** True for DigitalOcean Spaces, which has its own keys. */
   readonly isSpaces: boolean;
-  /** From `?as-of=TIME`, in whole seconds: the bucket is read as it was then. `place` has it too. */
+  /** From `?as-of=TIME`: the bucket is read as it was then. `place` has the time too. */
   readonly asOfMs?: number;
 }
 
