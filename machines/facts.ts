@@ -295,6 +295,8 @@ export interface OperatorRestoreRequest
    * operator, or 0 for no data. Absent if it was unknown and the operator proceeded anyway.
    */
   readonly ownRevision?: number;
+  /** S34: it comes from a control file, which can be written without the encryption key. */
+  readonly requiresEncryption?: true;
 }
 
 export interface PlannedMember {

@@ -61,3 +61,15 @@ function descendsFrom(head: E2dEntry, ancestor: E2dEntry, heads: readonly E2dEnt
   for (const known of line) for (const other of heads) if (succeeds(other, known)) line.add(other);
   return line.has(head);
 }
+
+/** Anyone who can write to the backup store can claim this, so readers also check the data. */
+export function isListedAsEncrypted(entry: SnapshotEntry | undefined): entry is EncryptedEntry {
+  return entry?.kind === 'e2d' && entry.record.encryptionKeyId !== null;
+}
+
+type EncryptedEntry = E2dEntry & { readonly record: { readonly encryptionKeyId: string } };
+
+/** S34: says why an unencrypted backup is not trusted, without a final period. */
+export function distrustOf(subject: string): string {
+  return `${subject} is not encrypted, so anyone who can write to the backup store could have forged it`;
+}

@@ -31,6 +31,8 @@ export interface StoreReading {
   readonly origin?: SnapshotOrigin;
   /** The best point that can be restored, if the restore planner refuses `latest`. */
   readonly point?: OfferedPoint;
+  /** S34: the unencrypted point that causes `inDoubt`. `point` is then the newest encrypted one. */
+  readonly unencrypted?: string;
   /** Restore commands that other tools have left there. Absent if control files are not enabled. */
   readonly commands?: readonly ControlCommand[];
   /** The lineage of the cluster that the commands are for. Absent if none is named. */

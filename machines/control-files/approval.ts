@@ -5,6 +5,7 @@ import { makeDecision } from '../node/current-decision.ts';
 import { recordBackupStore } from '../node/disks.ts';
 import { acceptRequest } from '../node/restore-request.ts';
 import { refuseRestoreRequest } from '../restore-requests/refuse-request.ts';
+import { backupOf } from './control-files.ts';
 
 /**
  * Returns the restore approval that a command in the backup store gives to a cluster that has lost
@@ -31,9 +32,10 @@ function approvalIn(
   if (peers.some(({ data, status }) => status === 'running' || data === 'readable')) return null;
   const updatedContext = { ...context, ...recordBackupStore(context, reading) };
   const lineage = reading.origin?.lineage ?? identity.lineage;
-  const risksDataLoss = ['S2', 'S29'].includes(makeDecision(updatedContext).decision?.rule ?? '');
+  const rule = makeDecision(updatedContext).decision?.rule ?? '';
+  const risksDataLoss = ['S2', 'S29', 'S34'].includes(rule);
   if (risksDataLoss && command.lineage !== lineage) return null;
-  const request = { kind: 'approve', snapshotId: command.backup, lineage } as const;
+  const request = { kind: 'approve', ...backupOf(command), lineage } as const;
   return refuseRestoreRequest(updatedContext, request) === null ? request : null;
 }
 

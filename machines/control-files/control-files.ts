@@ -1,4 +1,4 @@
-import type { ErrorInfo } from '../facts.ts';
+import type { ErrorInfo, OperatorRestoreRequest } from '../facts.ts';
 
 /** The desired state of a cluster, as etcd-manager's tools write it to the backup store. */
 export interface ClusterSpec {
@@ -19,6 +19,16 @@ export interface ControlCommand {
   readonly clusterSpec: ClusterSpec | null;
   /** The lineage that the sender agrees to discard (S2), or null if none is named. */
   readonly lineage: string | null;
+  /** S34: the node that read it encrypts its backups. This never comes from the file. */
+  readonly requiresEncryption?: true;
+}
+
+/** Returns the part of a restore request that says what a command may restore. */
+export function backupOf({
+  backup,
+  requiresEncryption,
+}: ControlCommand): Pick<OperatorRestoreRequest, 'snapshotId' | 'requiresEncryption'> {
+  return { snapshotId: backup, ...(requiresEncryption && { requiresEncryption }) };
 }
 
 /** The content of `control/` in a backup store. */

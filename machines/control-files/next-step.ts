@@ -2,12 +2,13 @@ import { sayOn } from '../advice/render.ts';
 import { runOn } from '../advice/wording.ts';
 import type { ErrorInfo, OperatorRestoreRequest } from '../facts.ts';
 import { quotedCommand } from '../suggested-command.ts';
-import type {
-  AgreedSpec,
-  ClusterSpec,
-  ControlCommand,
-  ControlFiles,
-  ControlReading,
+import {
+  type AgreedSpec,
+  backupOf,
+  type ClusterSpec,
+  type ControlCommand,
+  type ControlFiles,
+  type ControlReading,
 } from './control-files.ts';
 
 /** One step towards agreement between the control files and the cluster. */
@@ -123,7 +124,7 @@ function stepForCommand(
     const why = sayOn()`the cluster is running, and the restore would discard the writes of lineage ${lineage} since that backup (S2). To confirm, ${runOn('a node', 'restore', backup)}, or ${quotedCommand('ctl', '--lineage', lineage, 'restore-backup', backup)}`;
     return { kind: 'refuse', command, why };
   }
-  const request = { kind: 'goBack', snapshotId: backup, lineage: command.lineage } as const;
+  const request = { kind: 'goBack', ...backupOf(command), lineage: command.lineage } as const;
   const why = refuse(request);
   return why === null
     ? { kind: 'restore', command, order: request }

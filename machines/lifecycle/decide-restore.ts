@@ -5,7 +5,8 @@ import { isOwnData } from '../backup/snapshot-id.ts';
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity, Peer } from '../facts.ts';
 import { isLoopbackPeerUrl } from '../quorum.ts';
-import { abandonBackup, advise, runCommand, takeAction } from '../remedy.ts';
+import { abandonBackup, adviceOf, advise, runCommand, takeAction } from '../remedy.ts';
+import { namedPoint } from '../suggested-command.ts';
 import {
   ancestorsOf,
   areRivalReplacements,
@@ -107,6 +108,7 @@ export function decideRestore(facts: LifecycleFacts, situation: string): Decisio
     askAboutStores(facts, situation) ??
     askAboutSharing(facts, situation) ??
     askAboutContents(facts, situation) ??
+    askAboutUnencrypted(facts, situation) ??
     askAboutNewest(facts, situation) ??
     askAboutExternal(facts, situation) ??
     decideSnapshot(facts, situation)
@@ -195,6 +197,26 @@ function askAboutContents(facts: LifecycleFacts, situation: string): Decision | 
       ),
     ),
     facts: cited,
+  };
+}
+
+/** S34: only an operator knows whether an unencrypted backup is the cluster's own. */
+function askAboutUnencrypted(facts: LifecycleFacts, situation: string): Decision | null {
+  const { unencryptedPoint, storePoint, storeSentence } = facts;
+  if (isRestoreRequested(facts) || unencryptedPoint === undefined) return null;
+  const when = 'To restore the newest encrypted backup';
+  const lack = storePoint === null ? '. No usable encrypted backup of this cluster was found' : '';
+  return {
+    kind: 'ask',
+    rule: 'S34',
+    reason: `${situation}. Backup encryption is on, but ${storeSentence}${lack}`,
+    ...adviceOf([
+      ...(storePoint === null ? [] : [runCommand(restoreArgs(facts), { when })]),
+      runCommand(['restore', namedPoint(unencryptedPoint)], {
+        when: 'Only if you know that your cluster wrote the unencrypted backup',
+      }),
+    ]),
+    facts: cite(facts, { present: presentNodes(facts) }),
   };
 }
 

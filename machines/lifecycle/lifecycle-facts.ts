@@ -63,6 +63,8 @@ export interface LifecycleFacts {
   readonly storeSentence: string | null;
   /** See `StoreReading.point`. */
   readonly storePoint: OfferedPoint | null;
+  /** See `StoreReading.unencrypted`. */
+  readonly unencryptedPoint?: string | undefined;
   /** A digest of the backup store's listing, or null if it is unknown. */
   readonly storeContent: string | null;
   /** The nodes' listings have differed for too long to be explained by a write in progress. */

@@ -26,6 +26,7 @@ export const supervisorContext = defineContext({
     store: 'unread',
     storeSentence: null,
     storePoint: null,
+    unencryptedPoint: undefined,
     storeOrigin: null,
     storeContent: null,
     restoreSource: undefined,

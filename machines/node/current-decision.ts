@@ -36,6 +36,7 @@ function lifecycleFacts(context: SupervisorContext): LifecycleFacts {
     lastEtcdVersion: context.lastEtcdVersion,
     storeSentence: context.storeSentence,
     storePoint: context.storePoint,
+    unencryptedPoint: context.unencryptedPoint,
     storeContent: context.storeContent,
     storesDiffer: context.storesDiffer,
     storeUrl: context.settings.snapshots?.url ?? null,

@@ -149,6 +149,7 @@ export function recordBackupStore(
   return {
     ...read,
     storePoint: point,
+    unencryptedPoint: more.unencrypted,
     restoreSource: more.restoreSource,
     storesDiffer: false,
     ...(areAlive && { membersPresumedLost: null }),
@@ -165,6 +166,7 @@ export function forgetClusterAndStore({ store }: SupervisorContext): SupervisorU
     store: store === 'none' ? 'none' : 'unread',
     storeSentence: null,
     storePoint: null,
+    unencryptedPoint: undefined,
     storeOrigin: null,
     storeContent: null,
     restoreSource: undefined,

@@ -39,6 +39,8 @@ export interface SupervisorFacts {
   readonly storeSentence: string | null;
   /** See `StoreReading.point`. */
   readonly storePoint: OfferedPoint | null;
+  /** See `StoreReading.unencrypted`. */
+  readonly unencryptedPoint: string | undefined;
   /** The cluster whose snapshot would be restored, or null if it is unknown. */
   readonly storeOrigin: SnapshotOrigin | null;
   /** A digest of the backup store's listing, or null if it is unknown. */

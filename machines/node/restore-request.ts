@@ -59,6 +59,7 @@ export function recordRestoreFailure(
     store: store === 'none' ? 'none' : unknownStore,
     storeSentence: fault.message,
     storePoint: null,
+    unencryptedPoint: undefined,
     restoreSource: undefined,
   };
 }

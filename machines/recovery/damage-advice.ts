@@ -1,4 +1,5 @@
 import { runOn, words } from '../advice/wording.ts';
+import { distrustOf } from '../backup/encryption.ts';
 import type { OfferedPoint, StoreFact } from '../backup/snapshot-facts.ts';
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity, Peer, PeerLog } from '../facts.ts';
@@ -32,6 +33,7 @@ export interface DamageFacts {
   readonly store: StoreFact;
   /** See `StoreReading.point`. */
   readonly storePoint?: OfferedPoint | null;
+  readonly unencryptedPoint?: string | undefined;
   /** The end of this node's log, if its data is intact. */
   readonly log?: PeerLog | undefined;
 }
@@ -115,7 +117,7 @@ function causeOf(damaged: readonly Node[], size: number): string {
 /** Returns null until the backup store has been read, if the answer depends on it. */
 function bestRecoveryOption(
   nodes: readonly Node[],
-  { store, storePoint, data, identity }: DamageFacts,
+  { store, storePoint, unencryptedPoint, data, identity }: DamageFacts,
 ): RecoveryOption | null {
   // "e2d recover" needs the node's lineage. Intact data is never skipped for lack of one.
   const eligible = nodes.filter(({ lineage, data }) => lineage !== null || data === 'readable');
@@ -147,6 +149,10 @@ function bestRecoveryOption(
   if (store !== 'unreadable' || point) {
     const reason = 'No usable data is left here, but there is a backup';
     if (store !== 'inDoubt') return { reason, remedy: (when) => [restore(when)] };
+    if (unencryptedPoint !== undefined) {
+      const distrust = distrustOf(`Backup ${unencryptedPoint}`);
+      return { reason: `${reason}. ${distrust} (S34)`, remedy: (when) => [restore(when)] };
+    }
     // S1: the newest snapshot may still return.
     const text = 'The newest snapshot cannot be read. Supply its key or its missing files.';
     const supply = takeAction('repair-backup-store', text);

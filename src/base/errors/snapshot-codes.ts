@@ -47,6 +47,11 @@ export const snapshotCodes: Readonly<Record<string, CodeMeaning>> = {
     sentence: 'A newer snapshot failed to restore, but only this node has seen the failure.',
     remedy: 'e2d retries automatically. Run "e2d restore ID" to restore the older snapshot anyway.',
   },
+  E2D_SNAPSHOT_UNENCRYPTED: {
+    exit: 2,
+    sentence: 'A backup that should be encrypted is not, so it may be forged (rule S34).',
+    remedy: 'Restore an encrypted backup, and check who can write to the backup store.',
+  },
   E2D_SNAPSHOT_UNKNOWN: {
     exit: 2,
     sentence: 'The name matches no snapshot in the backup store, or more than one.',

@@ -1,3 +1,4 @@
+import { isListedAsEncrypted } from '../../../machines/backup/encryption.ts';
 import type { History } from '../../../machines/backup/histories.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
@@ -7,6 +8,7 @@ import type { ReadContext } from '../../cluster/backup/key-history/keys-at.ts';
 import { BackupReader, type RestoreRequester } from '../../cluster/backup/listing/backup-reader.ts';
 import { findEntry } from '../../cluster/backup/listing/find.ts';
 import { hasLineage, restoreTargetFor } from '../../cluster/backup/listing/restorable-points.ts';
+import { hasEncryptionKey } from '../../cluster/backup/open-snapshots.ts';
 import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { byteProgress } from '../output/byte-progress.ts';
@@ -30,7 +32,24 @@ export async function readBackup(
   );
   const backup = await BackupReader.open(snapshots, { signal }).finally(() => clearTimeout(notice));
   printWarnings(backup.listing.problems, invocation);
+  if (expectsEncryption(snapshots, backup)) {
+    let hasWarned = false;
+    backup.onUnencrypted = (warning) => {
+      if (!hasWarned) printWarnings([warning], invocation);
+      hasWarned = true;
+    };
+  }
   return backup;
+}
+
+/** S34: a CA key alone says nothing, because TLS and gossip use it too. */
+function expectsEncryption(snapshots: StoreSession['snapshots'], { listing }: BackupReader) {
+  if (hasEncryptionKey(snapshots)) return true;
+  const { isEncryptionTurnedOff, readKeyFiles } = snapshots.config;
+  const hasEncrypted = listing.entries.some(isListedAsEncrypted);
+  return (
+    !isEncryptionTurnedOff && readKeyFiles.some(({ kind }) => kind !== 'ca-key' || hasEncrypted)
+  );
 }
 
 /** One cluster's history in the backup store. */

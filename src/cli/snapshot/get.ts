@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { distrustOf } from '../../../machines/backup/encryption.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { RevisionBump } from '../../../machines/backup/revision-bump.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
@@ -155,6 +156,8 @@ async function getStored({
     throw usageError('Pass --as-stored or --bump-revision, not both.', invocation);
   }
   const entry = findEntry(backup.listing.entries, name, lineage);
+  if (backup.onUnencrypted && (await backup.unencryptedIn({ entry, ranges: [] })))
+    backup.onUnencrypted(`${distrustOf(`Backup ${entry.id}`)}.`);
   const request = requestFor(entry);
   await requireSpaceForFile(request.to, entry.storedBytes);
   const { storedBytes, storedSha256 } = await fetchStored(entry, snapshots, request);

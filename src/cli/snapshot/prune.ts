@@ -3,6 +3,7 @@ import { readClusterRecord } from '../../adapters/etcd/e2d-keys/cluster-record.t
 import { systemClock } from '../../base/clock/clock.ts';
 import { resolvePaths } from '../../base/config/paths.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { hasEncryptionKey } from '../../cluster/backup/open-snapshots.ts';
 import { type PruneReport, pruneStore } from '../../cluster/backup/retention/prune.ts';
 import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
@@ -29,6 +30,7 @@ export async function run(invocation: Invocation): Promise<number> {
       lineage,
       policy: config.retention,
       keys,
+      encrypts: hasEncryptionKey({ config }),
       ...(hasAncestorsFlag && { prunesAncestors: config.retention.prunesAncestors === true }),
       asLatest: usesNodeStore && !hasRetentionFlags,
       nowMs: systemClock.wallTime().getTime(),

@@ -41,6 +41,7 @@ import { candidatesIn, seenByRestore, toStoreReading } from './listing/read-stor
 import { pointInsteadOfLatest } from './listing/restorable-points.ts';
 import { storeIdentityVerifier } from './listing/store-identity.ts';
 import { StoreMemory } from './listing/store-memory.ts';
+import { distrustUnencrypted } from './listing/unencrypted-backups.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
 import { BackupHealth } from './reports/backup-health.ts';
 import { restoreTestStatus } from './reports/restore-test-status.ts';
@@ -274,9 +275,16 @@ export class StoreManager implements SnapshotManager {
         ? await backup.plan({ kind: 'latest' }, requester).catch(withoutPoint)
         : null;
     const sentence = question?.kind === 'refusal' ? question.message : listed.sentence;
-    const reading = { ...listed, sentence, ...(point && { point }) };
+    const planned = { ...listed, sentence, ...(point && { point }) };
+    const requiresEncryption = snapshots.encryptionKey !== null;
+    const reading = requiresEncryption
+      ? await distrustUnencrypted(planned, backup, requester)
+      : planned;
     if (!snapshots.config.controlStore) return reading;
-    const { commands, owner } = await readControl(snapshots.catalogue.store.objects, { signal });
+    const { commands, owner } = await readControl(snapshots.catalogue.store.objects, {
+      signal,
+      requiresEncryption,
+    });
     const newestTakenAt = listing.entries
       .map(({ takenAt }) => takenAt)
       .toSorted()
@@ -367,12 +375,12 @@ export class StoreManager implements SnapshotManager {
   }
 
   async prune(lineage: string, signal: AbortSignal): Promise<PruneResult> {
-    const { catalogue, config, keys } = await this.open();
+    const { catalogue, config, keys, encryptionKey } = await this.open();
     const { clock, onProblem } = this.#deps;
     const nowMs = clock.wallTime().getTime();
     const policy = config.retention;
     const request = { lineage, policy, keys, nowMs, underTestId: this.#underTestId, signal };
-    const report = await pruneStore(catalogue, request);
+    const report = await pruneStore(catalogue, { ...request, encrypts: encryptionKey !== null });
     await catalogue.store.cleanUp?.(nowMs, { signal }).catch((error: unknown) => {
       signal.throwIfAborted();
       onProblem(textOf(error));

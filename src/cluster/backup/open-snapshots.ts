@@ -63,3 +63,9 @@ async function readKey({ kind, path }: SnapshotKeyFile): Promise<SnapshotKey> {
     }
   });
 }
+
+/** Tells whether a command has a key that encrypts backups. It may have come from the node. */
+export function hasEncryptionKey({ config }: Pick<OpenSnapshots, 'config'>): boolean {
+  const { encryptionKeyFile, readKeyFiles } = config;
+  return encryptionKeyFile !== null || readKeyFiles.some(({ kind }) => kind === 'key-file');
+}

@@ -24,6 +24,7 @@ type ControlHost = SnapshotHost & VersionHost;
 type Request = NodeEffects['followControl']['input'];
 
 const timeoutMs = 5_000;
+const onlyIfEncrypted = ', and runs only if the backup is encrypted (S34)';
 
 /**
  * Performs one step of syncing the control files and the cluster. The agreed state is written last.
@@ -84,7 +85,7 @@ export async function followControl(
     case 'restore':
       await respond(
         step.command,
-        'the rollback was requested. Run "e2d status" to see its progress',
+        `the rollback was requested${step.order.requiresEncryption ? onlyIfEncrypted : ''}. Run "e2d status" to see its progress`,
       );
       break;
   }

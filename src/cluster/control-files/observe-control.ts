@@ -39,7 +39,7 @@ export function observeControl(
 }
 
 async function readControlAndCluster(
-  { own: localEtcd, host }: NodeResources<ReadOnlySnapshotHost>,
+  { own: localEtcd, host, config }: NodeResources<ReadOnlySnapshotHost>,
   lineage: string,
   signal: AbortSignal,
 ): Promise<ControlReading> {
@@ -52,8 +52,9 @@ async function readControlAndCluster(
   };
   const objects = await requireBackupStore(host).openControl(signal);
   const restoredFrom = record.parent?.snapshotId;
+  const requiresEncryption = Boolean(config.snapshots?.encryptionKeyFile);
   return {
-    files: await readControl(objects, { signal }),
+    files: await readControl(objects, { signal, requiresEncryption }),
     agreed,
     ordered: desired,
     ...(restoredFrom === undefined ? {} : { restoredFrom }),

@@ -1,4 +1,5 @@
 import { isBackupDamage } from '../../../machines/backup/defects.ts';
+import { isListedAsEncrypted } from '../../../machines/backup/encryption.ts';
 import { highestRevision } from '../../../machines/backup/highest-revision.ts';
 import { historyOf } from '../../../machines/backup/histories.ts';
 import { candidatesOf } from '../../../machines/backup/planner/latest.ts';
@@ -26,6 +27,7 @@ import { findEntry } from '../backup/listing/find.ts';
 import { listedRevisions } from '../backup/listing/latest-logs.ts';
 import { refuseUnconfirmed, type SnapshotSelection } from '../backup/listing/read-store.ts';
 import { bestRestorablePoint } from '../backup/listing/restorable-points.ts';
+import { newestEncryptedPoint } from '../backup/listing/unencrypted-backups.ts';
 import type { ChosenSnapshot } from './host.ts';
 import type { RepeatedFailure } from './repeated-failure.ts';
 import type { ClusterPeer } from './restore-peers.ts';
@@ -50,6 +52,8 @@ export interface ChooseDeps extends ListingDeps, Pick<SnapshotSelection, 'foundF
   readonly refuseWhileAnswering: (members: readonly ClusterPeer[]) => Promise<void>;
   readonly askMember: AskMember;
   readonly failure: RepeatedFailure;
+  /** S34: `admit` refuses unencrypted backups, so advice prefers encrypted ones. */
+  readonly requiresEncryption?: boolean;
 }
 
 /**
@@ -69,6 +73,7 @@ export async function chooseFromListing(
     // A cluster that serves loses nothing, and an automatic restore already names the best point.
     const isAnswered =
       error.restorePoints.length > 0 &&
+      error.restorePoints.every((name) => isTrusted(name, deps)) &&
       (restoreRequest === null ||
         error instanceof DigestError ||
         ['E2D_CHAIN_FORKED', 'E2D_CHAIN_UNVERIFIED'].includes(error.code));
@@ -78,11 +83,16 @@ export async function chooseFromListing(
   }
 }
 
+function isTrusted(name: string, { backup, requiresEncryption }: ChooseDeps): boolean {
+  const entry = backup.listing.entries.find(({ id }) => id === parseRestorePointName(name).id);
+  return !requiresEncryption || isListedAsEncrypted(entry);
+}
+
 /** S28: adds the best point that is left, given all the damage that this node has found. */
 async function withBestPoint(
   error: E2dError,
   restoreRequest: OperatorRestoreRequest | null,
-  { backup, seeker, failure }: ChooseDeps,
+  { backup, seeker, failure, requiresEncryption }: ChooseDeps,
 ): Promise<E2dError> {
   const name = restoreRequest?.snapshotId ?? 'latest';
   const named = backup.listing.entries.find(({ id }) => id === parseRestorePointName(name).id);
@@ -91,9 +101,10 @@ async function withBestPoint(
     lineages: [named.record.lineage],
     isLineageCertain: true,
   };
-  const point = await bestRestorablePoint(backup, { ...seeker, ...lineage, ...failure.revealed });
+  const findPoint = requiresEncryption ? newestEncryptedPoint : bestRestorablePoint;
+  const point = await findPoint(backup, { ...seeker, ...lineage, ...failure.revealed });
   if (point === null || point.name === name || point.name === error.restorePoints[0]) return error;
-  const advice = `The newest restore point that is not known to be damaged is ${point.name}.`;
+  const advice = `The newest ${requiresEncryption ? 'encrypted ' : ''}restore point that is not known to be damaged is ${point.name}.`;
   return new E2dError(error.message, {
     code: error.code,
     remedy: error.remedy === undefined ? advice : `${error.remedy} ${advice}`,

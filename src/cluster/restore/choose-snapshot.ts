@@ -1,6 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isListedAsEncrypted } from '../../../machines/backup/encryption.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import { ownDataId } from '../../../machines/backup/snapshot-id.ts';
 import { jumpsBeyond } from '../../../machines/backup/stored-lineage.ts';
@@ -10,6 +11,7 @@ import { readDataEnd } from '../../adapters/etcd/data-dir/data-end.ts';
 import { readOwner } from '../../adapters/etcd/data-dir/wal-owner.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { noteSpentBuffer } from '../../base/files/spent-buffers.ts';
+import { parseRestoreRequest } from '../backup/change-log/point-names.ts';
 import { ByteCounter } from '../backup/formats/byte-counter.ts';
 import { BackupReader, type RestoreRequester } from '../backup/listing/backup-reader.ts';
 import type { SnapshotSelection } from '../backup/listing/read-store.ts';
@@ -41,16 +43,34 @@ export async function chooseFromStore(
   const { dataDir, staging, snapshots, signal } = deps;
   const end = await readDataEnd(join(dataDir, 'member')).catch(() => null);
   const backup = await BackupReader.open(snapshots, { signal });
+  const allowsUnencrypted = namesUnencrypted(restoreRequest, backup);
   return chooseFromListing(restoreRequest, {
     ...deps,
+    requiresEncryption: snapshots.encryptionKey !== null && !allowsUnencrypted,
     backup,
     ownRevision: end?.revision ?? 0,
     failure: staging.failure,
-    admit: (plan) => admit(plan, backup, deps),
+    admit: (plan) => admit(plan, backup, { ...deps, allowsUnencrypted }),
     membersIn: (verified) => staging.membersIn(verified),
     askMember: askAllPorts(deps),
     refuseWhileAnswering: (members) => refuseWhileMembersRespond(members, deps),
   });
+}
+
+/** S34: a request for an encrypted snapshot must not fall back to an unencrypted one. */
+function namesUnencrypted(
+  order: OperatorRestoreRequest | null,
+  { listing }: BackupReader,
+): boolean {
+  if (!order?.snapshotId || order.requiresEncryption) return false;
+  try {
+    const request = parseRestoreRequest(order.snapshotId, listing.entries);
+    const id = request.kind === 'snapshot' ? request.id : request.from;
+    return listing.entries.some((entry) => entry.id === id && !isListedAsEncrypted(entry));
+  } catch {
+    // `chooseFromListing` reports the unknown name, together with a point that works.
+    return false;
+  }
 }
 
 /** Prefetches the snapshot that another node is likely to choose. See `findUsableSnapshot`. */
@@ -136,8 +156,10 @@ export async function fetchPlanned({ snapshot }: BootstrapPlan, deps: FetchDeps)
   const { staging, snapshots, signal } = deps;
   if (snapshot === undefined || (await staging.hasContent(snapshot.sha256))) return;
   const backup = await BackupReader.open(snapshots, { signal });
+  // S34: the coordinator has judged the request, and the hash pins what it accepted.
+  const allowsUnencrypted = snapshot.isOrdered === true;
   const { sha256 } = await fetchPinned(snapshot, backup, (plan) =>
-    fetchIntoStaging(deps, backup, plan),
+    fetchIntoStaging({ ...deps, allowsUnencrypted }, backup, plan),
   );
   if (sha256 !== snapshot.sha256) {
     throw new E2dError(`The content of snapshot ${snapshot.id} does not match the restore plan.`, {

@@ -13,15 +13,19 @@ export interface FetchDeps {
   readonly staging: RestoreStaging;
   readonly snapshots: OpenSnapshots;
   readonly signal: AbortSignal;
+  /** S34: an operator chose this backup. Otherwise it must be encrypted if the node encrypts. */
+  readonly allowsUnencrypted?: boolean;
 }
 
 /** Builds a plan's database in the staging directory, unless it is there already. */
 export async function fetchIntoStaging(
-  { staging, snapshots, signal }: FetchDeps,
+  { staging, snapshots, signal, allowsUnencrypted }: FetchDeps,
   backup: BackupReader,
   plan: RestorePlan,
 ): Promise<StagedContent> {
-  const name = `${nameOfPlan(plan)}${plan.isPinned ? ' exactly' : ''}`;
+  const requiresEncryption = snapshots.encryptionKey !== null && !allowsUnencrypted;
+  const checks = `${plan.isPinned ? ' exactly' : ''}${requiresEncryption ? ' encrypted' : ''}`;
+  const name = `${nameOfPlan(plan)}${checks}`;
   const staged = await staging.contentFromSource(name);
   if (staged !== null) return staged;
   await staging.requireSpace(
@@ -35,7 +39,7 @@ export async function fetchIntoStaging(
   try {
     const { sha256, warnings, verifiedRevision } = await staging.withProgress(
       plan.entry.storedBytes,
-      (progress) => fetchPlan(plan, { ...request, ...progress }),
+      (progress) => fetchPlan(plan, { ...request, ...progress, requiresEncryption }),
     );
     await staging.keep(to, sha256, { name, warnings, verifiedRevision });
     return { sha256, warnings };

@@ -8,7 +8,7 @@ import type { ChangeRange, RestorePlan } from '../../../machines/backup/planner/
 import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
 import { InvalidDatabase } from '../../adapters/etcd/data-dir/bolt-tree.ts';
 import { readDatabaseEnd } from '../../adapters/etcd/data-dir/database-end.ts';
-import { corruptError } from '../../base/errors/format-errors.ts';
+import { corruptError, UnencryptedBackupError } from '../../base/errors/format-errors.ts';
 import { SnapshotTooNewError } from '../backup/change-log/follow-plan.ts';
 import { DamagedSegmentError } from '../backup/change-log/segments/change-log-errors.ts';
 import { DigestError } from '../backup/digests/digest-error.ts';
@@ -79,6 +79,7 @@ export async function fetchPlan(
   await rm(request.to, { force: true });
   const unpacked = await traced('download', steps.fetchSnapshot(entry, request.snapshots, request));
   const { contentSha256, hasTrailer } = unpacked;
+  if (request.requiresEncryption) refuseUnencryptedLog(plan, request.backup);
   await request.onSnapshot?.();
   const snapshotOnly = { seen: null, sha256: contentSha256, hasTrailer, warnings: [] };
   if (!request.skipsVerification) refuseRemovedDigests(plan, unpacked);
@@ -111,6 +112,12 @@ export async function fetchPlan(
     .update(`${contentSha256} ${revision} ${digest}`)
     .digest('hex');
   return { ...replayed, sha256, hasTrailer: false, verifiedRevision };
+}
+
+/** S34: a plan can continue an encrypted snapshot with the change log of another one. */
+function refuseUnencryptedLog({ ranges }: RestorePlan, backup: BackupReader): void {
+  const id = backup.unencryptedLogIn(ranges);
+  if (id !== null) throw new UnencryptedBackupError(`The change log of snapshot ${id}`);
 }
 
 /** A record that names another key, or none, could hold digests that anyone has written. */

@@ -115,6 +115,7 @@ function failedUndoWait(snapshot: NodeSnapshot): WaitReport | null {
 /** Explains why a restore is not progressing: it waits for another node, or a step has failed. */
 function restoreWait(snapshot: NodeSnapshot): WaitReport | null {
   const { planStep, fault, order, identity, failedRestores } = snapshot.context;
+  const ruleOfFault = fault?.code === 'E2D_SNAPSHOT_UNENCRYPTED' ? 'S34' : null;
   if (snapshot.matches({ active: { restoringFromSnapshot: 'faltering' } })) {
     const isDropped = order?.kind === 'goBack' && identity.plan === null;
     const next = isDropped ? 'the request is cancelled' : 'will be retried';
@@ -131,7 +132,7 @@ function restoreWait(snapshot: NodeSnapshot): WaitReport | null {
     );
     const isFull = isRetried && fault?.code === 'E2D_DISK_FULL';
     const advice = isFull ? advise(free) : backupRemedies(snapshot.context);
-    return { rule: 'S4', sentence: message, command: null, ...advice };
+    return { rule: ruleOfFault ?? 'S4', sentence: message, command: null, ...advice };
   }
   const isFetching = (['choosing', 'fetchingAhead'] as const).some((step) =>
     snapshot.matches({ active: { restoringFromSnapshot: step } }),
@@ -140,7 +141,7 @@ function restoreWait(snapshot: NodeSnapshot): WaitReport | null {
   // With many segments to list, a node that waits for a missing one spends much of its time here.
   if (isFetching && fault !== null && (isRetry || fault.code.startsWith('E2D_CHAIN_'))) {
     return {
-      rule: 'S1',
+      rule: ruleOfFault ?? 'S1',
       sentence: `checking the backup store again: ${fault.message}`,
       command: null,
       ...backupRemedies(snapshot.context),
@@ -161,7 +162,8 @@ const repairsByCode: Readonly<Record<string, Wording>> = {
 };
 
 /** S35: nothing is missing after these errors. Each restore point that they name is a choice. */
-const choicesByCode: Readonly<Record<string, readonly [first: string, other: string]>> = {
+const choicesByCode: Readonly<Record<string, readonly [first: string, other?: string]>> = {
+  E2D_SNAPSHOT_UNENCRYPTED: ['To restore the newest encrypted backup'],
   E2D_CHAIN_FORKED: [
     'To restore one history and give up all other writes',
     'For the other history',
@@ -188,7 +190,7 @@ function backupRemedies({
   const choices = choicesByCode[fault.code];
   if (choices !== undefined && point !== undefined) {
     const remedies = restorePoints.map((name) =>
-      runCommand(restoring(name), { when: choices[name === point ? 0 : 1] }),
+      runCommand(restoring(name), { when: choices[name === point ? 0 : 1] ?? choices[0] }),
     );
     // No retry answers this question. A wait with a command alerts an operator.
     return adviceOf(remedies);

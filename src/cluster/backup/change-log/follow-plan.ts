@@ -8,6 +8,7 @@ import { isOfUndoneHistory } from '../../../../machines/backup/rollbacks.ts';
 import { largest } from '../../../../machines/largest.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import { isEnvironmentError } from '../../../base/errors/environment-error.ts';
+import { ForgedSnapshotError } from '../../../base/errors/format-errors.ts';
 import { DigestError } from '../digests/digest-error.ts';
 import { findDigestOfChanges } from '../digests/plan-digests.ts';
 import type { BackupReader, RestoreRequester } from '../listing/backup-reader.ts';
@@ -93,7 +94,10 @@ export async function runWithPlan<T>(
     try {
       return await work(plan);
     } catch (error) {
-      if (rulesOutSnapshot(error) && !(error instanceof SnapshotTooNewError))
+      if (
+        error instanceof ForgedSnapshotError ||
+        (rulesOutSnapshot(error) && !(error instanceof SnapshotTooNewError))
+      )
         query.revealed?.unusable.set(plan.entry.id, error.message);
       if (query.request.kind === 'snapshot' || !(error instanceof E2dError)) throw error;
       if (rulesOutSnapshot(error)) unusable.set(plan.entry.id, error.message);

@@ -31,6 +31,8 @@ export interface UnpackOptions extends Omit<LayersOptions, 'fits' | 'isHashed'> 
    * later process must not trust it. If `expected` is given, only the content is hashed.
    */
   readonly isScratch?: boolean;
+  /** Called if intact data turns out to be unencrypted. If it throws, the file does not appear. */
+  readonly onUnencrypted?: () => void;
 }
 
 export interface UnpackedSnapshot extends ContentSummary {
@@ -107,6 +109,7 @@ async function unpackInto(
   const found = { ...check.finish(), storedBytes: counter.count, storedSha256 };
   if (expected !== undefined) compare(found, expected);
   await checkDatabase(file, found.contentBytes);
+  if (layers.key === null) context.onUnencrypted?.();
   const compression = found.storedBytes < found.contentBytes ? 'gzip' : 'none';
   return {
     ...found,

@@ -4,6 +4,7 @@ import type {
 } from '../../../../machines/backup/change-log-segments.ts';
 import { isBackupDamage } from '../../../../machines/backup/defects.ts';
 import type { DigestRange } from '../../../../machines/backup/digests.ts';
+import { distrustOf, isListedAsEncrypted } from '../../../../machines/backup/encryption.ts';
 import type { History } from '../../../../machines/backup/histories.ts';
 import { allBranchesOf } from '../../../../machines/backup/planner/all-branches.ts';
 import type { Branch } from '../../../../machines/backup/planner/branches.ts';
@@ -21,6 +22,7 @@ import type {
   StoreContents,
   Unread,
 } from '../../../../machines/backup/planner/types.ts';
+import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
 import { parseSnapshotId } from '../../../../machines/backup/snapshot-id.ts';
 import { type E2dEntry, isE2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
@@ -40,9 +42,11 @@ import { withMergedCopies } from '../change-log/segments/merged-copies.ts';
 import { readChangeLog } from '../change-log/segments/read-change-log.ts';
 import { RunningHash } from '../change-log/segments/running-hash.ts';
 import { ProofReader } from '../digests/proof-reader.ts';
+import { isEncrypted } from '../formats/layers.ts';
 import { type KeySelection, latin1Of, matcherOf } from '../key-history/key-selection.ts';
 import { stateDigestOf } from '../key-history/state-digest.ts';
 import type { OpenSnapshots, StoreView } from '../open-snapshots.ts';
+import { readStored } from '../snapshots/fetch-snapshot.ts';
 import type { Listing } from './read-catalogue.ts';
 import { readClearedPoints, readProbe } from './read-probe.ts';
 
@@ -76,6 +80,8 @@ export interface ReadProgress {
 export class BackupReader {
   /** Shows how far `selectedChanges` has read. */
   progress: ReadProgress | undefined;
+  /** S34: if set, plans warn of unencrypted data, and `selectedChanges` reports it here. */
+  onUnencrypted: ((warning: string) => void) | undefined;
   readonly #store: StoreView | OpenSnapshots;
   readonly #signal: AbortSignal;
   #listing: Listing;
@@ -148,6 +154,65 @@ export class BackupReader {
   }
 
   async plan(request: RestoreRequest, requester: RestoreRequester): Promise<RestorePlan | Refusal> {
+    const outcome = await this.#planPreferringEncrypted(request, requester);
+    if (outcome.kind === 'refusal' || this.onUnencrypted === undefined) return outcome;
+    const id = await this.unencryptedIn(outcome);
+    if (id === null) return outcome;
+    return { ...outcome, warnings: [`${distrustOf(`Backup ${id}`)}.`, ...outcome.warnings] };
+  }
+
+  /**
+   * Returns the ID of an unencrypted snapshot whose data or change log a plan uses, or null. This
+   * serves decisions and advice. Only reading the data proves that it is encrypted.
+   */
+  async unencryptedIn({
+    entry,
+    ranges,
+  }: Pick<RestorePlan, 'entry' | 'ranges'>): Promise<string | null> {
+    return (await this.#seemsEncrypted(entry)) ? this.unencryptedLogIn(ranges) : entry.id;
+  }
+
+  /** All other change logs are read with a key, and reject a segment that is not encrypted. */
+  unencryptedLogIn(ranges: readonly ChangeRange[]): string | null {
+    const ids = ranges.map(({ snapshotId }) => snapshotId);
+    return ids.find((id) => !this.#everListed.get(id)?.key) ?? null;
+  }
+
+  /** Returns a reader of the same listing without the unencrypted snapshots. */
+  async encryptedOnly(): Promise<BackupReader> {
+    const entries: SnapshotEntry[] = [];
+    for (const entry of this.#listing.entries)
+      if (entry.kind !== 'etcd-manager' && (await this.#seemsEncrypted(entry))) entries.push(entry);
+    const listing = { ...this.#listing, entries };
+    const catalogue = { store: this.#store.catalogue.store, list: async () => listing };
+    return new BackupReader({ catalogue, keys: this.#store.keys }, listing, this.#signal);
+  }
+
+  async #seemsEncrypted(entry: SnapshotEntry): Promise<boolean> {
+    if (entry.kind === 'e2d' || !('config' in this.#store)) return isListedAsEncrypted(entry);
+    const stored = await readStored(entry, this.#store, { signal: this.#signal });
+    try {
+      return await isEncrypted(stored);
+    } catch (error) {
+      if (error instanceof E2dError && isBackupDamage(error.code)) return false;
+      throw error;
+    } finally {
+      stored.destroy();
+    }
+  }
+
+  /** S34: a forged backup must neither block nor alter a point that an encrypted one leads to. */
+  async #planPreferringEncrypted(request: RestoreRequest, requester: RestoreRequester) {
+    const outcome = await this.#planWithRetry(request, requester);
+    if (request.kind !== 'revision') return outcome;
+    const entries = this.#listing.entries.filter(isListedAsEncrypted);
+    if (!entries.some(({ id }) => id === request.from)) return outcome;
+    if (outcome.kind === 'plan' && (await this.unencryptedIn(outcome)) === null) return outcome;
+    const encrypted = await this.#plan(request, requester, entries);
+    return encrypted.kind === 'plan' && encrypted.entry.id === request.from ? encrypted : outcome;
+  }
+
+  async #planWithRetry(request: RestoreRequest, requester: RestoreRequester) {
     const outcome = await this.#plan(request, requester);
     if (outcome.kind === 'plan' || outcome.reason !== 'gap') return outcome;
     // A running cluster can store a snapshot between two listings, which looks like a gap.
@@ -163,9 +228,14 @@ export class BackupReader {
   async #plan(
     request: RestoreRequest,
     requester: RestoreRequester,
+    entries = this.#listing.entries,
   ): Promise<RestorePlan | Refusal> {
     for (;;) {
-      const outcome = planRestore(this.contents, request, this.requester(requester));
+      const outcome = planRestore(
+        { ...this.contents, entries },
+        request,
+        this.requester(requester),
+      );
       if (outcome.kind !== 'unread') return outcome;
       await this.#read(outcome);
     }
@@ -366,6 +436,8 @@ export class BackupReader {
     selection: KeySelection,
     { inParts, ...hints }: LookupHints & Pick<ChangesOptions, 'inParts'> = {},
   ): AsyncGenerator<StoredRevision> {
+    const id = this.unencryptedLogIn(ranges);
+    if (id !== null) this.onUnencrypted?.(`${distrustOf(`The change log of snapshot ${id}`)}.`);
     const isSelected = matcherOf(selection);
     const filter = selection.prefixes.includes('') ? undefined : { ...hints, matches: isSelected };
     const start = (ranges[0]?.first ?? 1) - 1;

@@ -36,7 +36,10 @@ export function commandLineageKeyOf(commandKey: string): string {
 }
 
 /** Reads everything in `control/`, or rejects. It never returns a partial result (S1). */
-export async function readControl(objects: ObjectStore, bounds: Bounds): Promise<ControlFiles> {
+export async function readControl(
+  objects: ObjectStore,
+  { requiresEncryption, ...bounds }: Bounds & { readonly requiresEncryption?: boolean },
+): Promise<ControlFiles> {
   const listed = await objects.list(controlDirectory, bounds);
   const inaccessible = listed.find(({ problem }) => problem !== undefined);
   if (inaccessible !== undefined) {
@@ -64,7 +67,8 @@ export async function readControl(objects: ObjectStore, bounds: Bounds): Promise
     const lineageRead = lineageFile && (await read(lineageFile, commandLineageSchema));
     const matchesCommand = lineageRead?.ok && lineageRead.value.backup === backup;
     const lineage = matchesCommand ? lineageRead.value.lineage : null;
-    commands.push({ key, backup, timestamp, clusterSpec, lineage });
+    const command = { key, backup, timestamp, clusterSpec, lineage };
+    commands.push({ ...command, ...(requiresEncryption && { requiresEncryption }) });
   }
   return {
     spec: specRead === undefined ? null : specRead.ok ? specRead.value : 'unreadable',

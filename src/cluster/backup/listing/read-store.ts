@@ -141,7 +141,7 @@ export function refuseUnconfirmed({
   });
 }
 
-function originOf(entry: SnapshotEntry): Pick<StoreReading, 'origin'> {
+export function originOf(entry: SnapshotEntry): Pick<StoreReading, 'origin'> {
   if (entry.kind !== 'e2d') return {};
   const { requiredSize, settings, lineage, raftIndex, members, external } = entry.record;
   const voters = members.filter(({ learner }) => !learner);

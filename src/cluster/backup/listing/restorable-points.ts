@@ -92,7 +92,10 @@ export async function pointInsteadOfLatest(
   const command = restoreTargetFor(requester.lineages[0] ?? null, backup, requester.nodes);
   if ((await works(requester)) && (await works(command))) return null;
   const point = await bestRestorablePoint(backup, requester);
-  if (point === null) return null;
+  return point && toOfferedPoint(point);
+}
+
+export function toOfferedPoint(point: RestorablePoint): OfferedPoint {
   const members = isE2dEntry(point.entry) ? point.entry.record.members : [];
   return { name: point.name, peerUrls: members.flatMap(({ peerUrls }) => peerUrls) };
 }

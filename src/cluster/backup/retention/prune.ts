@@ -30,12 +30,15 @@ import { anyEtcdVersion, BackupReader } from '../listing/backup-reader.ts';
 import { metaKey, recordKey, UPLOAD_MARKER_FILE, uploadMarkerSchema } from '../listing/layout.ts';
 import { ObjectReader } from '../listing/object-reader.ts';
 import type { Catalogue, Listing } from '../listing/read-catalogue.ts';
+import { sparingEncrypted } from './spare-encrypted.ts';
 import { snapshotUnderTest } from './test-marker.ts';
 import { mayBeUnnoticedCopy } from './unnoticed-copy.ts';
 
 export interface PruneRequest extends Omit<RetentionRequest, 'entries'> {
   /** Without its key, a change log cannot replace any snapshot, so more are kept. */
   readonly keys?: readonly SnapshotKey[];
+  /** S34: the cluster encrypts its backups, so no others may displace the encrypted ones. */
+  readonly encrypts?: boolean;
   /** Overrides this part of the policy. */
   readonly prunesAncestors?: boolean;
   /** Uses the retention policy recorded in the latest snapshot, if there is one. */
@@ -195,8 +198,13 @@ async function planPruning(
   const retention = { ...request, ...backup.contents, policy, underTestId, chained };
   // Only its change log shows that another copy of `e2d backup` is still running.
   const ancestors = prunedAncestors(retention);
-  await backup.readTimes(segmentsToRead(retention));
-  const planned = await planWithForks({ ...retention, times: backup.contents.times }, backup);
+  const planAmong = async (some: readonly SnapshotEntry[]) => {
+    await backup.readTimes(segmentsToRead({ ...retention, entries: some }));
+    return planWithForks({ ...retention, entries: some, times: backup.contents.times }, backup);
+  };
+  const planned = await (request.encrypts
+    ? sparingEncrypted(backup.contents, planAmong)
+    : planAmong(entries));
   // A restore test also replays the change log.
   const plan = { ...planned, unchained: planned.unchained.filter((id) => id !== underTestId) };
   const isWaiting =

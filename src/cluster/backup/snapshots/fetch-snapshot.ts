@@ -1,6 +1,8 @@
+import { isListedAsEncrypted } from '../../../../machines/backup/encryption.ts';
 import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
+import { ForgedSnapshotError, UnencryptedBackupError } from '../../../base/errors/format-errors.ts';
 import { type UnpackedSnapshot, unpackSnapshot } from '../formats/unpack-snapshot.ts';
 import { dataKey } from '../listing/layout.ts';
 import type { OpenSnapshots } from '../open-snapshots.ts';
@@ -10,6 +12,8 @@ export interface FetchRequest extends Bounds {
   readonly to: string;
   /** As for `unpackSnapshot`. */
   readonly isScratch?: boolean;
+  /** S34: rejects data that is not encrypted, whatever its metadata says. */
+  readonly requiresEncryption?: boolean;
   readonly onProgress?: (storedBytes: number) => void;
 }
 
@@ -20,7 +24,7 @@ export interface FetchRequest extends Bounds {
 export async function fetchSnapshot(
   entry: SnapshotEntry,
   snapshots: OpenSnapshots,
-  { to, signal, isScratch = false, onProgress }: FetchRequest,
+  { to, signal, isScratch = false, requiresEncryption, onProgress }: FetchRequest,
 ): Promise<UnpackedSnapshot> {
   const source = await readStored(entry, snapshots, { signal });
   const expectation = entry.kind === 'e2d' ? expectationOf(entry.record) : {};
@@ -30,6 +34,10 @@ export async function fetchSnapshot(
     signal,
     isScratch,
     ...expectation,
+    onUnencrypted() {
+      if (isListedAsEncrypted(entry)) throw new ForgedSnapshotError(entry.id);
+      if (requiresEncryption) throw new UnencryptedBackupError(`Snapshot ${entry.id}`);
+    },
     // The original e2d overwrote longer snapshots with shorter ones without truncating the file.
     ...(entry.kind === 'single' ? { trailing: 'ignore' as const } : {}),
     ...(onProgress === undefined ? {} : { onProgress }),

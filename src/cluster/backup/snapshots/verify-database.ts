@@ -4,7 +4,7 @@ import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import { InvalidDatabase } from '../../../adapters/etcd/data-dir/bolt-tree.ts';
 import { readDatabaseEnd } from '../../../adapters/etcd/data-dir/database-end.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
-import { corruptError } from '../../../base/errors/format-errors.ts';
+import { corruptError, ForgedSnapshotError } from '../../../base/errors/format-errors.ts';
 import { hasBoltHeader } from '../formats/bolt.ts';
 import { ChunkReader } from '../formats/chunk-reader.ts';
 import { ContentCheck } from '../formats/content-check.ts';
@@ -35,6 +35,7 @@ export async function verifyRecordedDatabase(
     const layers = new Layers({ keys, expectedKeyId, fits: hasBoltHeader });
     for await (const chunk of layers.open(reader)) check.add(chunk);
     check.finish();
+    if (expectedKeyId !== null && layers.key === null) throw new ForgedSnapshotError(entry.id);
     return true;
   } catch (error) {
     // A wrong checksum is the clearer reason: the object has changed since its upload.

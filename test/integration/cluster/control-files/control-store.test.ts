@@ -1,10 +1,13 @@
+import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { controlKey } from '../../../../src/adapters/etcd/e2d-keys/keys.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 import { TestCluster } from '../../../support/cluster.ts';
+import { testStoreAt } from '../../../support/shelf.ts';
 import type { TestNode } from '../../../support/test-node.ts';
+import { longTimeoutFlags } from '../../../support/total-loss.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 
 /** The tests run in order on one node and its backup store. */
@@ -146,5 +149,55 @@ describe('a cluster that follows the control files of etcd-manager', () => {
     await waitForResponse(
       /Response to the last command .*: the cluster was restored from this backup/,
     );
+  });
+
+  test('S34: with a key, neither a loss nor a command restores unencrypted data', async () => {
+    const keyFile = join(cluster.directory, 'backup.key');
+    writeFileSync(keyFile, randomBytes(32), { mode: 0o600 });
+    const withKey = ['--snapshot-encryption-key-file', keyFile];
+    const shelf = testStoreAt(store, store, []);
+    const lineage = String((await node.report()).cluster.lineage);
+    const plain = await shelf.hasSnapshot(0, { lineage });
+    const expectRefused = async (id: string) => {
+      await ctl('--lineage', lineage, 'restore-backup', id);
+      await node.hasLogged(new RegExp(`Snapshot ${id} is not encrypted`), 20_000);
+    };
+    await node.killE2d();
+    start(...withKey);
+    await waitUntil(async () => (await shelf.snapshots()).some((one) => one.encryptionKeyId), {
+      what: 'the idle cluster has an encrypted snapshot',
+      withinMs: 15_000,
+    });
+    await expectRefused(plain.id);
+    await node.isSettled();
+    await shelf.hasSnapshot(await node.gateway.put('genuine', '1', 30_000), { lineage });
+
+    // Only an unencrypted snapshot gets this key.
+    await node.killE2d();
+    await node.gateway.put('forged', '1', 30_000);
+    const direct = ['--endpoints', node.clientUrl, ...shelf.access, '--snapshot-encryption=false'];
+    const saved = await callE2d('snapshot', 'save', ...direct, '--json');
+    expect(saved.exit, saved.err).toBe(0);
+    await node.killEtcd();
+    await node.loseDisk();
+    start(...withKey);
+    await node.isInState(/awaitingOperator/);
+    const { id } = JSON.parse(saved.out).record;
+    await expectRefused(id);
+    const exported = await node.run('snapshot', 'get', 'latest', '--output', `${keyFile}.db`);
+    expect(exported.stderr).toContain(`Backup ${id} is not encrypted`);
+
+    const { waitingFor } = await node.isInState(/awaitingOperator/);
+    expect(waitingFor).toMatchObject({ rule: 'S34', sentence: expect.stringContaining(id) });
+    expect(node.etcdPids).toEqual([]);
+    const [offer] = waitingFor?.remedies ?? [];
+    const restored = await node.run(
+      ...(offer?.kind === 'command' ? offer.args : []),
+      ...longTimeoutFlags,
+    );
+    expect(restored.code, restored.stderr).toBe(0);
+    console.log(waitingFor, restored); // TEMP
+    expect(await node.gateway.list('genuine')).toHaveLength(1);
+    expect(await node.gateway.list('forged')).toHaveLength(0);
   });
 });

@@ -16,6 +16,7 @@ import {
 import {
   expectNewLineageSnapshot,
   expectSameKeys,
+  longTimeoutFlags,
   newLineage,
 } from '../../../support/total-loss.ts';
 
@@ -73,6 +74,31 @@ describe('a snapshot of the first e2d is restored onto empty disks and left unch
       size,
       pairsOf(name),
     );
+  });
+
+  test('S34: with encryption on, an unencrypted one needs an operator', async () => {
+    const { directory, remove } = fileTestStore();
+    onTestFinished(remove);
+    const file = join(directory, 'etcd.snapshot');
+    copyFileSync(new URL('gzip', fixtures), file);
+    const keys = ['--snapshot-encryption', '--ca-key', writeCaKey(directory)];
+    const shelf = testStoreAt(directory, file, keys);
+    const cluster = new TestCluster({ size: 3, flags: shelf.flags });
+    onTestFinished(() => cluster.destroy());
+    cluster.start();
+    const node = cluster.node(1);
+    const { waitingFor } = await node.isInState(/awaitingOperator/);
+    expect(waitingFor?.rule).toBe('S34');
+    const [offer] = waitingFor?.remedies ?? [];
+    const restored = await node.run(
+      ...(offer?.kind === 'command' ? offer.args : []),
+      ...longTimeoutFlags,
+    );
+    expect(restored.code, restored.stderr).toBe(0);
+    console.log(waitingFor, restored); // TEMP
+    await cluster.isHealthy();
+    await expectSameKeys(cluster, { pairs: pairsOf('gzip') });
+    expect((await shelf.hasSnapshot(0)).encryptionKeyId).not.toBeNull();
   });
 
   test('from a single object in a bucket', async () => {

@@ -79,7 +79,8 @@ export async function* readChangeLog(
         hash = new RunningHash(await hashBefore(segment, stored, keys));
         stored = await open();
       }
-      for await (const revision of readSegment(stored, { start, hash, keys, inParts })) {
+      const reading = { start, hash, keys, inParts, requiresEncryption: key !== null };
+      for await (const revision of readSegment(stored, reading)) {
         if (!agrees(hash)) {
           throw damagedError(`revision ${hash.revision} is stored twice with different content`);
         }

@@ -29,6 +29,8 @@ export interface SegmentOptions {
   readonly hash: RunningHash;
   /** The candidate decryption keys. */
   readonly keys: readonly SnapshotKey[];
+  /** S34: true if its change log is encrypted, so that an unencrypted segment is forged. */
+  readonly requiresEncryption?: boolean;
   /**
    * Gets each event as it is read. The revisions are then yielded without their events, which for
    * a large range deletion would take hundreds of megabytes.
@@ -49,7 +51,7 @@ export async function* readSegment(
   options: SegmentOptions,
 ): AsyncGenerator<StoredRevision> {
   const parser = new SegmentParser(options);
-  for await (const lines of linesOf(stored, options.keys)) {
+  for await (const lines of linesOf(stored, options.keys, options.requiresEncryption)) {
     for (const line of lines) {
       const revision = parser.add({ bytes: line, text: decodeLines(line) }, 0, line.length);
       if (revision !== null) yield revision;
@@ -213,9 +215,11 @@ function missingHeaderError(): Error {
 async function* linesOf(
   stored: AsyncIterable<Uint8Array>,
   keys: readonly SnapshotKey[],
+  requiresEncryption = false,
 ): AsyncGenerator<readonly Uint8Array[]> {
+  const text = segmentText(stored, keys, requiresEncryption);
   try {
-    for await (const lines of splitLines(segmentText(stored, keys), maxLineBytes)) {
+    for await (const lines of splitLines(text, maxLineBytes)) {
       if (lines.some(({ isTerminated }) => !isTerminated)) throw truncatedLineError();
       yield lines.map(({ bytes }) => bytes);
     }
@@ -229,11 +233,15 @@ async function* linesOf(
 export async function* segmentText(
   stored: AsyncIterable<Uint8Array>,
   keys: readonly SnapshotKey[],
+  requiresEncryption = false,
 ): AsyncGenerator<Uint8Array> {
   const layers = new Layers({ keys, fits: hasGzipHeader });
   const opened = new ChunkReader(layers.open(new ChunkReader(stored)));
   try {
-    yield* (await beginsWith(opened, gzipMagic)) ? gunzip(opened.rest()) : opened.rest();
+    const isZipped = await beginsWith(opened, gzipMagic);
+    if (requiresEncryption && layers.key === null)
+      throw corruptError('its change log is encrypted, but this segment is not (rule S34)');
+    yield* isZipped ? gunzip(opened.rest()) : opened.rest();
   } finally {
     await opened.close();
   }

@@ -1,0 +1,78 @@
+import { distrustOf, isListedAsEncrypted } from '../../../../machines/backup/encryption.ts';
+import { candidatesOf } from '../../../../machines/backup/planner/latest.ts';
+import type { Refusal, RestorePlan } from '../../../../machines/backup/planner/types.ts';
+import type { StoreReading } from '../../../../machines/backup/snapshot-facts.ts';
+import { restorePointName } from '../../../../machines/backup/snapshot-id.ts';
+import { snapshotsByLineage } from '../../../../machines/backup/snapshot-order.ts';
+import { nameOfPlan, nameOfPoint } from '../change-log/point-names.ts';
+import type { BackupReader, RestoreRequester } from './backup-reader.ts';
+import { originOf } from './read-store.ts';
+import { bestRestorablePoint, type RestorablePoint, toOfferedPoint } from './restorable-points.ts';
+
+/**
+ * S34: amends the reading of a node that encrypts, so that it waits instead of restoring an
+ * unencrypted backup. Skipping that backup would lose writes if it is genuine.
+ */
+export async function distrustUnencrypted(
+  reading: StoreReading,
+  backup: BackupReader,
+  requester: RestoreRequester,
+): Promise<StoreReading> {
+  if (backup.listing.entries.every(isListedAsEncrypted)) return reading;
+  const { origin, point: offered, ...rest } = reading;
+  if (reading.fact === 'unreadable') {
+    const earlier = offered && (await bestRestorablePoint(await backup.encryptedOnly(), requester));
+    return { ...rest, ...(earlier && { point: toOfferedPoint(earlier) }) };
+  }
+  const latest = await backup.plan({ kind: 'latest' }, { ...requester, mayFallBack: true });
+  const unencrypted = await (latest.kind === 'plan'
+    ? unencryptedPointOf(latest, backup)
+    : unencryptedChoiceAfter(latest, backup, requester));
+  if (unencrypted === null) return reading;
+  const point = await newestEncryptedPoint(backup, requester);
+  // S6: the operator has to choose between several clusters in any case.
+  if (reading.fact === 'ambiguous' && point === null) return reading;
+  const refusal = latest.kind === 'refusal' ? `. ${latest.message.replace(/\.$/, '')}` : '';
+  return {
+    ...rest,
+    fact: 'inDoubt',
+    sentence: `${distrustOf(`backup ${unencrypted}`)}${refusal}`,
+    unencrypted,
+    // The restored cluster takes its etcd settings from the origin.
+    ...(point ? { point: toOfferedPoint(point), ...originOf(point.entry) } : origin && { origin }),
+  };
+}
+
+/** Returns null unless the encrypted backups show which of them are the requester's. */
+export async function newestEncryptedPoint(
+  backup: BackupReader,
+  requester: RestoreRequester,
+): Promise<RestorablePoint | null> {
+  const encrypted = await backup.encryptedOnly();
+  const { candidates } = candidatesOf(encrypted.listing, encrypted.requester(requester));
+  return candidates.length === 0 ? null : bestRestorablePoint(encrypted, requester);
+}
+
+/** A node accepts unencrypted data only under the ID of an unencrypted snapshot. */
+async function unencryptedPointOf(plan: RestorePlan, backup: BackupReader): Promise<string | null> {
+  const id = await backup.unencryptedIn(plan);
+  if (id === null) return null;
+  if (id === plan.entry.id || plan.revision === null) return nameOfPlan(plan);
+  return restorePointName(id, plan.revision, plan.branch);
+}
+
+/** Finds an unencrypted point among those that an operator would be asked to choose from. */
+async function unencryptedChoiceAfter(
+  { nearest }: Refusal,
+  backup: BackupReader,
+  requester: RestoreRequester,
+): Promise<string | null> {
+  const near = nearest.find(({ entry }) => !isListedAsEncrypted(entry));
+  if (near !== undefined) return nameOfPoint(near);
+  const lineages = snapshotsByLineage(backup.listing.entries);
+  const { ambiguous } = candidatesOf(backup.listing, backup.requester(requester));
+  const rival = ambiguous?.find((lineage) => !isListedAsEncrypted(lineages.get(lineage)?.[0]));
+  const ofRival = rival !== undefined && { lineages: [rival], isLineageCertain: true };
+  const best = await bestRestorablePoint(backup, { ...requester, ...ofRival });
+  return best && (await backup.unencryptedIn({ ...best, ranges: [] })) ? best.name : null;
+}
