@@ -169,6 +169,8 @@ export interface SnapshotConfig extends ConfigFields<'snapshots'> {
   readonly url: string;
   /** The key that new snapshots are encrypted with. Null when they are not encrypted. */
   readonly encryptionKeyFile: SnapshotKeyFile | null;
+  /** S34: set for a command whose node encrypts the backups in this store. */
+  readonly isEncryptedByNode?: boolean;
   /** S34: set if the operator has turned encryption off, as opposed to not turning it on. */
   readonly isEncryptionTurnedOff?: true;
   /**

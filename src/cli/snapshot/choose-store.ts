@@ -57,7 +57,8 @@ export async function chooseStore(
   const config = snapshotConfigOf(merged, environment, help);
   const readKeyFiles = [...config.readKeyFiles, ...(await readable(node.readKeyFiles))];
   const encryptionKeyFile = nodeKey ?? config.encryptionKeyFile;
-  return { config: { ...config, readKeyFiles, encryptionKeyFile }, missing };
+  const ofNode = node.encryptionKeyFile !== null && { isEncryptedByNode: true };
+  return { config: { ...config, readKeyFiles, encryptionKeyFile, ...ofNode }, missing };
 }
 
 /** Tells whether the command is about the backup store of the running node. */

@@ -64,8 +64,7 @@ async function readKey({ kind, path }: SnapshotKeyFile): Promise<SnapshotKey> {
   });
 }
 
-/** Tells whether a command has a key that encrypts backups. It may have come from the node. */
+/** Tells whether encryption is on for a command, or for the node whose backup store it uses. */
 export function hasEncryptionKey({ config }: Pick<OpenSnapshots, 'config'>): boolean {
-  const { encryptionKeyFile, readKeyFiles } = config;
-  return encryptionKeyFile !== null || readKeyFiles.some(({ kind }) => kind === 'key-file');
+  return config.encryptionKeyFile !== null || config.isEncryptedByNode === true;
 }

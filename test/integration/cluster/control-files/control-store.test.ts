@@ -175,8 +175,8 @@ describe('a cluster that follows the control files of etcd-manager', () => {
     // Only an unencrypted snapshot gets this key.
     await node.killE2d();
     await node.gateway.put('forged', '1', 30_000);
-    const direct = ['--endpoints', node.clientUrl, ...shelf.access, '--snapshot-encryption=false'];
-    const saved = await callE2d('snapshot', 'save', ...direct, '--json');
+    const direct = ['--etcd-endpoints', node.endpoint, '--snapshot-encryption=false'];
+    const saved = await callE2d('snapshot', 'save', ...direct, ...shelf.access, '--json');
     expect(saved.exit, saved.err).toBe(0);
     await node.killEtcd();
     await node.loseDisk();

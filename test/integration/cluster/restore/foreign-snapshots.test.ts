@@ -95,7 +95,7 @@ describe('a snapshot of the first e2d is restored onto empty disks and left unch
       ...longTimeoutFlags,
     );
     expect(restored.code, restored.stderr).toBe(0);
-    console.log(waitingFor, restored); // TEMP
+    expect(restored.stderr).toContain(`Backup ${file} is not encrypted`);
     await cluster.isHealthy();
     await expectSameKeys(cluster, { pairs: pairsOf('gzip') });
     expect((await shelf.hasSnapshot(0)).encryptionKeyId).not.toBeNull();
