@@ -143,7 +143,7 @@ export const encryptionGuards: readonly Guard[] = [
     file: 'src/cluster/backup/listing/backup-reader.ts',
     find: 'this.#plan(request, requester, entries)',
     without: 'this.#plan(request, requester)',
-    caughtBy: restoreTest('a forged snapshot does not block the point'),
+    caughtBy: restoreTest('a longer forged change log does not replace'),
   },
   {
     id: 'S34-retention',

@@ -1,5 +1,6 @@
 import { runOn } from '../../../machines/advice/wording.ts';
 import { lineagesAlongside, otherClustersOf } from '../../../machines/backup/copies.ts';
+import { distrustOf, isListedAsEncrypted } from '../../../machines/backup/encryption.ts';
 import { currentLineage } from '../../../machines/backup/lineages.ts';
 import type { RestoreRequest } from '../../../machines/backup/planner/types.ts';
 import { isOfUndoneHistory, undoneHistoryWarnings } from '../../../machines/backup/rollbacks.ts';
@@ -90,6 +91,9 @@ export async function findRestoreTarget(
   const isRollback = mode === 'goBack';
   const laterChanges = isRollback ? [] : await laterChangesWarnings(plan, backup);
   const givenUp = isRollback ? [] : await pointsGivenUp(plan, backup, report);
+  // S34: the preview offers these points.
+  const plain = givenUp.find((point) => !isListedAsEncrypted(point.entry));
+  if (plain) backup.onUnencrypted?.(`${distrustOf(`The newer backup ${plain.name}`)}.`);
   const { entry } = plan;
   const { listing } = backup;
   const { entries } = listing;

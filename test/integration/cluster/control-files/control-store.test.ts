@@ -175,8 +175,8 @@ describe('a cluster that follows the control files of etcd-manager', () => {
     // Only an unencrypted snapshot gets this key.
     await node.killE2d();
     await node.gateway.put('forged', '1', 30_000);
-    const direct = ['--etcd-endpoints', node.endpoint, '--snapshot-encryption=false'];
-    const saved = await callE2d('snapshot', 'save', ...direct, ...shelf.access, '--json');
+    const direct = ['--host', node.host, '--client-addr', node.endpoint, ...shelf.access, '--json'];
+    const saved = await callE2d('snapshot', 'save', ...direct, '--snapshot-encryption=false');
     expect(saved.exit, saved.err).toBe(0);
     await node.killEtcd();
     await node.loseDisk();
@@ -184,7 +184,7 @@ describe('a cluster that follows the control files of etcd-manager', () => {
     await node.isInState(/awaitingOperator/);
     const { id } = JSON.parse(saved.out).record;
     await expectRefused(id);
-    const exported = await node.run('snapshot', 'get', 'latest', '--output', `${keyFile}.db`);
+    const exported = await node.run('snapshot', 'get', `${id}@latest`, '--output', `${keyFile}.db`);
     expect(exported.stderr).toContain(`Backup ${id} is not encrypted`);
 
     const { waitingFor } = await node.isInState(/awaitingOperator/);
@@ -196,7 +196,7 @@ describe('a cluster that follows the control files of etcd-manager', () => {
       ...longTimeoutFlags,
     );
     expect(restored.code, restored.stderr).toBe(0);
-    console.log(waitingFor, restored); // TEMP
+    expect(restored.stderr).toContain(`The newer backup ${id} is not encrypted`);
     expect(await node.gateway.list('genuine')).toHaveLength(1);
     expect(await node.gateway.list('forged')).toHaveLength(0);
   });

@@ -187,10 +187,10 @@ test.each([
 });
 
 test('S34: an unencrypted change log does not continue an encrypted snapshot', async () => {
-  const other = await snapshot(95, null);
-  await store.log(other, 110);
-  await store.lose(store.segmentKey(other, 96));
-  const own = await snapshot(100, key);
+  const other = await snapshot(45, null);
+  await store.log(other, 60);
+  await store.lose(store.segmentKey(other, 46));
+  const own = await snapshot(50, key);
   const { read, choose } = await openNode();
   expect(await read()).toMatchObject({ fact: 'inDoubt', point: { name: own.id } });
   expect(await choose()).toMatchObject({ ...refused, restorePoints: [own.id] });
@@ -221,15 +221,14 @@ test.each(['original', 'merged'])('S34: an encrypted log has no plain %s segment
   expect(first).toEqual(expect.stringContaining('this segment is not (rule S34)'));
 });
 
-test('S34: a forged snapshot does not block the point that status offers', async () => {
-  const own = await snapshot(100, key);
-  await segment(own, key);
-  await store.log(await snapshot(100, null, { suffix: 'ffffff' }), 110);
+test('S34: a longer forged change log does not replace an encrypted one', async () => {
+  const [own, next] = [await snapshot(100, key), await snapshot(102, key)];
+  for (const record of [own, next]) await segment(record, key);
   await store.log(await snapshot(101, null), 110);
   const { read, backup } = await openNode();
-  expect(await read()).toMatchObject({ point: { name: `${own.id}@102` } });
-  const plan = await backup.plan({ kind: 'revision', revision: 102, from: own.id }, seeker);
-  expect(plan).toMatchObject({ entry: { id: own.id }, ranges: [{ snapshotId: own.id }] });
+  expect(await read()).toMatchObject({ point: { name: `${next.id}@104` } });
+  const plan = await backup.plan({ kind: 'revision', revision: 104, from: own.id }, seeker);
+  expect(plan).toMatchObject({ ranges: [{ snapshotId: own.id }, { snapshotId: next.id }] });
 });
 
 test.each([{}, listedAsEncrypted])('S34: forged snapshots expire no others (%j)', async (claim) => {
