@@ -37,8 +37,25 @@ export function imageSteps(pod: Pod | null, { namesArePods = false } = {}) {
 }
 
 /** Without the chart, the operator sets flags and attaches disks as on a machine. */
-export function containerTable({ pod }: Container): Table {
-  return { ...shellTable, ...imageSteps(pod), ...(pod && certificateSteps) };
+export function containerTable({ pod, isBackupChart }: Container): Table {
+  return {
+    ...shellTable,
+    ...imageSteps(pod),
+    ...(pod && certificateSteps),
+    ...(isBackupChart && backupChartSteps),
+  };
+}
+
+const scratchValue = 'the Helm value scratch.size';
+
+const backupChartSteps = {
+  'encryption-options': () => 'backup.encryption=true and backup.encryptionKeySecret',
+  'enlarge-disk': () => `raise ${scratchValue}`,
+} satisfies Partial<Table>;
+
+/** Tells the backup chart's limit from a full disk. Their errors differ only in the advice. */
+export function exceedsScratch(error: string | null | undefined): boolean {
+  return error?.includes(scratchValue) === true;
 }
 
 const certificateSteps = {

@@ -13,6 +13,7 @@ export interface Container {
   readonly kind: 'container';
   /** Null outside Kubernetes, and if the manifest does not name the pod. */
   readonly pod: Pod | null;
+  readonly isBackupChart?: boolean;
 }
 
 export interface HelmRelease {

@@ -1,3 +1,4 @@
+import { exceedsScratch } from '../advice/container.ts';
 import type { ErrorInfo } from '../facts.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import { changeLogEndsSoon } from './change-log.ts';
@@ -78,7 +79,8 @@ export function recordRestoreTests(
   return withSnapshotFacts(context, {
     proof: latest,
     toProve: isDue ? newestId : null,
-    proofFault: null,
+    // Otherwise the backup would be unhealthy during each new attempt.
+    ...(!(isDue && exceedsScratch(context.backup.proofFault?.message)) && { proofFault: null }),
   });
 }
 

@@ -81,10 +81,10 @@ export class ChartRun {
     return this.done('writeIdentity', this.input('writeIdentity', id).identity, id);
   }
 
-  fails(id: string, code = 'unavailable'): this {
+  fails(id: string, code = 'unavailable', message = `${id} failed`): this {
     if (!this.#runningInputs.has(id))
       throw new Error(`${id} does not run; ${this.running.join()} do`);
-    const error = { code, message: `${id} failed` };
+    const error = { code, message };
     return this.#step({ type: `xstate.error.actor.${id}`, error, actorId: id });
   }
 

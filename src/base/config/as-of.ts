@@ -20,8 +20,9 @@ export function readOnlyError(place: string): E2dError {
     {
       code: 'E2D_BAD_CONFIG',
       remedy:
-        'Remove as-of from the URL. To restore a cluster from that time, use the URL in ' +
-        say`${option('restore-from')} (see docs/backup/stolen-credentials.md).`,
+        say`To restore a cluster from that time, use the URL in ${option('restore-from')} ` +
+        '(see docs/backup/stolen-credentials.md). Remove as-of only if you trust what the ' +
+        'backup store holds now.',
     },
   );
 }

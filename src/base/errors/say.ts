@@ -13,6 +13,7 @@ export function platformOf(
   // e2d 0.3.0 would warn about unknown names that start with `E2D_`.
   const { POD_NAME: name, POD_NAMESPACE: namespace, HELM_RELEASE: release } = env;
   const pod = name && namespace ? { name, namespace } : null;
+  if (env['POD_SCRATCH_BYTES']) return { kind: 'container', pod, isBackupChart: true };
   if (pod === null || !release) return { kind: 'container', pod };
   // With tls.caBundle, the CAs are not in the directory of the certificate.
   const hasCaBundle = !(env['E2D_CA_CERT'] || '/secrets/tls/').startsWith('/secrets/tls/');

@@ -2,16 +2,14 @@ import { checkDiskSpace, type SpaceDemand } from '../../../machines/preflight/di
 import type { Finding } from '../../../machines/preflight/finding.ts';
 import { platformOf } from '../errors/say.ts';
 import { freeBytesIn } from './free-space.ts';
+import { scratchBytesLeft } from './scratch-limit.ts';
 
 /** Measures the free space on the disk, and checks the demand against it. */
 export async function probeDiskSpace(demand: SpaceDemand): Promise<readonly Finding[]> {
   const freeBytes = await freeBytesIn(demand.directory);
   if (freeBytes === null) return [];
-  const findings = checkDiskSpace(demand, freeBytes, platformOf(process.env));
-  if (!process.env['POD_SCRATCH_BYTES']) return findings;
-  return findings.map((finding) => ({
-    ...finding,
-    cause: `${finding.cause} The Helm value scratch.size limits this pod's space.`,
-    remedy: 'Raise that value, or free space in the pod or on its node.',
-  }));
+  // The backup chart's limit is not to blame for another volume, or for a full disk.
+  const fitsLimit = checkDiskSpace(demand, await scratchBytesLeft(demand.directory)).length === 0;
+  const env = fitsLimit ? { ...process.env, POD_SCRATCH_BYTES: '' } : process.env;
+  return checkDiskSpace(demand, freeBytes, platformOf(env));
 }

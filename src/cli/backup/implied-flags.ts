@@ -13,10 +13,15 @@ export async function impliedFlags(
   { flags, args }: Pick<Invocation, 'flags' | 'args'>,
   { ETCDCTL_ENDPOINTS: endpoints, E2D_STATE_DIR: stateDir }: Environment,
 ): Promise<readonly string[]> {
+  const given = flags.given.filter(({ option }) => targets.includes(option));
+  // Suggested commands repeat the implied state dir.
   const hasTarget =
-    flags.given.some(({ option }) => targets.includes(option)) ||
+    given.some(({ option, text }) => option !== 'state-dir' || text !== stateDir) ||
     (name === 'usage' && args.length > 0);
   if (name === 'backup' || hasTarget || !endpoints || !stateDir) return [];
   if (!(await isBackupStateDir(stateDir))) return [];
-  return [`--etcd-endpoints=${endpoints}`, `--state-dir=${stateDir}`];
+  return [
+    `--etcd-endpoints=${endpoints}`,
+    ...(given.length > 0 ? [] : [`--state-dir=${stateDir}`]),
+  ];
 }

@@ -37,7 +37,8 @@ config: {}
 
 scratch:
   # The pod's limit on the node's disk, in Gi. Allow 3.2 times the database, plus 1.5 GB. A restore
-  # test that does not fit is skipped with a warning. Once it is overdue, the backup is unhealthy.
+  # test that does not fit is skipped with a warning, and later an alert. The heartbeat continues,
+  # but earlier lineages are not pruned until a test passes.
   size: 5Gi
 
 # Allow 256 MiB plus the size of the database: docs/operations/sizing.md.

@@ -1,7 +1,9 @@
+import { exceedsScratch } from '../../../../machines/advice/container.ts';
 import type { BackupHealthReport, SnapshotReport } from '../../../../machines/status-report.ts';
 import { type BackupVerdict, type FailedCheck, unknown } from '../../../../machines/verdict.ts';
 
-export type RestoreTests = Pick<SnapshotReport, 'proof' | 'proofOverdue'>;
+export type RestoreTests = Pick<SnapshotReport, 'proof' | 'proofOverdue'> &
+  Partial<Pick<SnapshotReport, 'proofFault'>>;
 
 /** Also works on the report of an earlier version, which has no verdicts. */
 export function backupVerdict(health: BackupHealthReport, tests: RestoreTests): BackupVerdict {
@@ -19,9 +21,14 @@ export function backupVerdict(health: BackupHealthReport, tests: RestoreTests): 
 }
 
 /** Returns why a backup that has all writes is still not known to be restorable, or null. */
-export function restoreTestProblem({ proof, proofOverdue }: RestoreTests): string | null {
+export function restoreTestProblem({
+  proof,
+  proofOverdue,
+  proofFault,
+}: RestoreTests): string | null {
   if (proof?.outcome === 'failed') return 'the last restore test failed';
-  return proofOverdue ? 'a restore test is overdue' : null;
+  // A test that never fits would stop the heartbeat for good, and so hide a later outage.
+  return proofOverdue && !exceedsScratch(proofFault) ? 'a restore test is overdue' : null;
 }
 
 /** S24: an unknown backup is not healthy, and neither is an empty or a missing one. */

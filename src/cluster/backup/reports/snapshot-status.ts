@@ -162,9 +162,12 @@ function overdueTestWarning(report: SnapshotReport): string | null {
   const { state, proof, proofOverdue, untestedMs = 0, verifyIntervalMs } = report;
   if (!proofOverdue || verifyIntervalMs === null) return null;
   const limit = say`more than twice ${option('snapshot-verify-interval')} (${formatDuration(verifyIntervalMs)})`;
+  const isExplained = state !== 'idle' && report.proofFault !== null;
+  const guess = isExplained
+    ? ''
+    : '. Check whether e2d keeps restarting, for example because it lacks memory';
   return state === 'idle' || proof === null
-    ? `no restore test has finished for ${formatWholeSeconds(untestedMs)}, ${limit}. Check ` +
-        'whether e2d keeps restarting, for example because it lacks memory'
+    ? `no restore test has finished for ${formatWholeSeconds(untestedMs)}, ${limit}${guess}`
     : `the last restore test was ${formatWholeSeconds(proof.ageMs)} ago, ${limit}`;
 }
 

@@ -5,6 +5,8 @@ import { usageCommand } from '../../../../src/cli/usage/command.ts';
 
 test.each([
   ['/missing/e2d-backup', [], 2],
+  ['/missing/e2d-backup', ['--state-dir', '/missing/e2d-backup'], 1],
+  ['/missing/e2d-backup', ['--state-dir', '/other'], 0],
   ['/missing/of-a-node', [], 0],
   ['/missing/e2d-backup', ['--etcd-endpoints=b.test'], 0],
   ['/missing/e2d-backup', ['snapshot.db'], 0],

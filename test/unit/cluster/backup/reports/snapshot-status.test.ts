@@ -4,6 +4,7 @@ import type {
   TakenSnapshot,
 } from '../../../../../machines/backup/snapshot-facts.ts';
 import { warningsOfKind } from '../../../../../machines/status-warning.ts';
+import { restoreTestProblem } from '../../../../../src/cluster/backup/reports/backup-verdict.ts';
 import {
   snapshotReport,
   snapshotWarnings,
@@ -141,6 +142,26 @@ describe('an operator is warned', () => {
     expect(snapshotWarnings(report && { ...report, untestedMs: 3 * day })).toEqual([
       expect.stringContaining('no restore test has finished for 72h'),
     ]);
+  });
+
+  test.each([
+    ['Raise the Helm value scratch.size.', null],
+    ['Enlarge the disk.', 'a restore test is overdue'],
+  ])('of an overdue test without space: %s', (message, problem) => {
+    const run = leaderTakingSnapshot();
+    const attempt = () =>
+      run.elapse('proofPause').done('readProofs', { latest: null, ageMs: null, newestId: 's-900' });
+    const report = () =>
+      snapshotReport(run.snapshot, clock(0), { storeAges: { untestedMs: 3 * day } }) ??
+      expect.unreachable();
+    attempt().fails('proveSnapshot', 'E2D_DISK_FULL', message);
+    expect(snapshotWarnings(report())).toEqual([
+      expect.stringMatching(/^no restore test has finished .*\(24h\)$/),
+      `cannot run a restore test: ${message}`,
+    ]);
+    expect(restoreTestProblem(report())).toBe(problem);
+    attempt();
+    expect([report().proofOverdue, restoreTestProblem(report())]).toEqual([true, problem]);
   });
 
   test('when a late restore test, which skips only one pause, cannot be run', () => {
