@@ -55,7 +55,7 @@ const backupChartSteps = {
 
 /** Tells the backup chart's limit from a full disk. Their errors differ only in the advice. */
 export function exceedsScratch(error: string | null | undefined): boolean {
-  return error?.includes(scratchValue) === true;
+  return error?.includes('Not enough disk space') === true && error.includes(scratchValue);
 }
 
 const certificateSteps = {

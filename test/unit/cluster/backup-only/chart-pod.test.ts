@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { exceedsScratch } from '../../../../machines/advice/container.ts';
+import { findingText } from '../../../../machines/preflight/finding.ts';
 import { locateEtcd } from '../../../../src/adapters/etcd/binaries/locate.ts';
 import { probeDiskSpace } from '../../../../src/base/preflight/disk-space.ts';
 import { secretsWarning } from '../../../../src/cluster/backup/reports/secrets-warning.ts';
@@ -35,7 +36,7 @@ test.each([
 ])('only the limit is blamed on scratch.size: %s', async (_, name, value, isBlamed) => {
   vi.stubEnv(name, value);
   const findings = await probeDiskSpace({ directory, bytes: 2 ** 64, operation: 'x' });
-  expect(findings.map(({ remedy }) => exceedsScratch(remedy))).toEqual([isBlamed]);
+  expect(findings.map(findingText).map(exceedsScratch)).toEqual([isBlamed]);
 });
 
 async function cacheWith(name: string, version: string): Promise<string> {

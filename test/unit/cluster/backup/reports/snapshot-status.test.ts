@@ -145,8 +145,9 @@ describe('an operator is warned', () => {
   });
 
   test.each([
-    ['Raise the Helm value scratch.size.', null],
-    ['Enlarge the disk.', 'a restore test is overdue'],
+    ['Not enough disk space. Raise the Helm value scratch.size.', null],
+    ['The disk is full. Raise the Helm value scratch.size.', 'a restore test is overdue'],
+    ['Not enough disk space. Enlarge the disk.', 'a restore test is overdue'],
   ])('of an overdue test without space: %s', (message, problem) => {
     const run = leaderTakingSnapshot();
     const attempt = () =>
