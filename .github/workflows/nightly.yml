@@ -17,7 +17,7 @@ jobs:
     timeout-minutes: 330
     # These have never run on cgroup v2, and must not hide the failures of the other jobs.
     # Remove each from this line once it has passed.
-    continue-on-error: ${{ matrix.step == 'pods' || matrix.step == 'rehearsal' }}
+    continue-on-error: ${{ contains(fromJSON('["pods", "kubeadm", "rehearsal"]'), matrix.step) }}
     permissions:
       contents: read
     strategy:
@@ -33,6 +33,7 @@ jobs:
           - properties
           - kill-points
           - pods
+          - kubeadm
           - rehearsal
           - matrix-3.4
           - newest-etcd

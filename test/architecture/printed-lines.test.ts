@@ -10,8 +10,8 @@ const byCopyTest = 'test/pods/chart-copy.test.ts runs it';
 const byOutageTest = 'test/pods/chart-outages.test.ts runs it';
 const repeatsGuide = 'repeats the first command of a guide, as the last test checks';
 
-/** The last test in test/pods/helm-page.test.ts checks that it has run all of their blocks. */
-const pagesRunInPods = /^docs\/helm(\/security)?\.md: /;
+/** The last test in each *-page.test.ts of test/pods checks that it has run these blocks. */
+const pagesRunInPods = /^docs\/(helm(\/security)?|backup\/kubeadm-and-k3s)\.md: (?!k3s)/;
 
 /** The code blocks that no test runs verbatim, and why. */
 const exempt: Readonly<Record<string, string>> = {
@@ -22,9 +22,7 @@ const exempt: Readonly<Record<string, string>> = {
   'README.md: Run etcd in Kubernetes': repeatsGuide,
   'docs/README.md: Back up the etcd that you have': repeatsGuide,
   'docs/README.md: Run etcd in Kubernetes': repeatsGuide,
-  'docs/backup/kubeadm-and-k3s.md: Restore a deleted namespace': likePlainEtcd,
-  'docs/backup/kubeadm-and-k3s.md: Roll back the whole cluster, 2': 'needs kubeadm',
-  'docs/backup/kubeadm-and-k3s.md: Roll back the whole cluster, 3': 'needs k3s',
+  'docs/backup/kubeadm-and-k3s.md: k3s and RKE2': 'needs k3s',
   'docs/backup/replica.md: Check the replica': likeCopyTest,
   'docs/backup/replica.md: Keep a second copy of the backups':
     'test/integration/cluster/restore/copy.test.ts runs it',

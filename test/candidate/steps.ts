@@ -55,8 +55,8 @@ const killPoints = `${withTools}
   TEST_LONG=1 TEST_FAULTS_NODE=$node node_modules/.bin/vitest run $files`;
 
 /** A cluster of its own, because the tests switch nodes off. A killed run may have left one. */
-const pods = `PATH=$(.ci/install-go)
-  export TEST_PODS_CLUSTER=candidate
+const podsIn = (cluster: string) => `PATH=$(.ci/install-go)
+  export TEST_PODS_CLUSTER=${cluster}
   trap 'npm run --silent test:pods -- down' EXIT
   npm run --silent test:pods -- down
   npm run --silent test:pods`;
@@ -78,7 +78,8 @@ export const steps: readonly Step[] = [
     seeds: 1,
   },
   { name: 'properties', script: properties, summary: countsLine, seeds: 1 },
-  { name: 'pods', script: pods, summary: countsLine },
+  { name: 'pods', script: podsIn('candidate'), summary: countsLine },
+  { name: 'kubeadm', script: podsIn('kubeadm'), summary: countsLine },
   {
     name: 'rehearsal',
     script: 'npm run --silent release:rehearse',

@@ -18,10 +18,11 @@ import {
   buildBaseImages,
   buildImage,
   buildReleasedImage,
+  buildSingleBinary,
   imageEtcdVersions,
   pruneImages,
 } from '../support/pods/images.ts';
-import { clusterPath, podsPath } from '../support/pods/layout.ts';
+import { clusterPath, isKubeadmCluster, kubeadmCluster, podsPath } from '../support/pods/layout.ts';
 
 const report = (line: string) => process.stderr.write(`${line}\n`);
 const interruption = new AbortController();
@@ -51,12 +52,14 @@ async function prepare(): Promise<(() => void) | undefined> {
   const endIsolation = await isolate();
   process.env['TEST_PODS_DIR'] = directory.trim();
   process.env['PATH'] = `${podsPath('kubernetes/bin')}:${process.env['PATH']}`;
-  process.env['KUBECONFIG'] = clusterPath('hub/kubeconfig');
   return endIsolation;
 }
 
 async function prepareImages(): Promise<void> {
-  for (const version of Object.values(imageEtcdVersions)) {
+  const versions = isKubeadmCluster()
+    ? [imageEtcdVersions['3.6']]
+    : Object.values(imageEtcdVersions);
+  for (const version of versions) {
     const found = await obtain(version, { signal: interruption.signal, onProgress: () => {} });
     if (found.binaries === null) {
       throw new Error(`The pod tests need etcd ${version}: ${found.reasons.join('; ')}`);
@@ -79,7 +82,8 @@ async function runTests(args: readonly string[]): Promise<number> {
   await step('etcd and base images', prepareImages);
   // npm needs the machine's network. Later builds find its layer in the cache.
   await step('e2d image', () => buildImage());
-  await step('image of release 0.3.0', buildReleasedImage);
+  if (isKubeadmCluster()) await step('single binary', buildSingleBinary);
+  else await step('image of release 0.3.0', buildReleasedImage);
   const isKept = hubPid() !== null;
   try {
     if (!isKept) await step('Kubernetes', startCluster);
@@ -97,7 +101,12 @@ function buildNamedImage(name: string | undefined): Promise<string> {
 
 async function main(args: readonly string[]): Promise<number> {
   const [command, ...rest] = args;
+  const kubeconfig = isKubeadmCluster() ? 'n1/etc/kubernetes/admin.conf' : 'hub/kubeconfig';
+  process.env['KUBECONFIG'] = clusterPath(kubeconfig);
   switch (command) {
+    case kubeadmCluster:
+      process.env['TEST_PODS_CLUSTER'] = kubeadmCluster;
+      return main(rest);
     case 'up':
       await step('etcd and base images', prepareImages);
       if (hubPid() === null) await step('Kubernetes', startCluster);

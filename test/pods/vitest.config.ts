@@ -1,11 +1,12 @@
 import { defineConfig } from 'vitest/config';
 import { projectDirectory } from '../architecture/project-files.ts';
+import { isKubeadmCluster } from '../support/pods/layout.ts';
 
 /** `run.ts` starts Vitest with this file, inside the network of the Kubernetes cluster. */
 export default defineConfig({
   root: projectDirectory,
   test: {
-    include: ['test/pods/*.test.ts'],
+    include: [isKubeadmCluster() ? 'test/pods/kubeadm/*.test.ts' : 'test/pods/*.test.ts'],
     reporters: ['verbose', './test/runner/count-reporter.ts'],
     // The DaemonSet and the static pod use the same ports of the same nodes.
     fileParallelism: false,

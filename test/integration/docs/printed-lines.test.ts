@@ -155,12 +155,11 @@ function backupPages(): string {
     `{ e2d status --cluster ${service} || true; } 2>&1 | grep 'etcdctl endpoint status'`,
     atPoint(printed('docs/backup/any-etcd.md: Get data back')),
     atPoint(printed('docs/backup/any-etcd.md: Get data back, 2')),
-    atPoint(printed('docs/backup/kubeadm-and-k3s.md: Roll back the whole cluster')),
+    atPoint(printed('docs/backup/kubeadm-and-k3s.md: Roll back the whole cluster, 2')),
     'ask get /app/settings; systemctl stop e2d-backup',
     ...[
       printed('README.md: Back up the etcd that you have'),
       printed('docs/backup/any-etcd.md: Back up an etcd that e2d does not manage'),
-      printed('docs/backup/kubeadm-and-k3s.md: Start the backup'),
     ].map((block) => whileBackingUp(block, 'e2d status --wait')),
     "{ e2d status || true; } 2>&1 | grep 'systemctl start e2d-backup'",
     whileBackingUp(

@@ -16,9 +16,17 @@ import { waitUntil } from '../wait-until.ts';
 import { createCgroups, processesFile, removeCgroups } from './cgroups.ts';
 import { run } from './commands.ts';
 import { etcdBinariesOf } from './images.ts';
-import { clusterPath, ipv6Nodes, nodeNames, podsPath } from './layout.ts';
+import {
+  clusterPath,
+  ipv6Nodes,
+  isKubeadmCluster,
+  kubeadmNodes,
+  nodeNames,
+  podsPath,
+} from './layout.ts';
 
-const allNodes = [...nodeNames, ...Object.values(ipv6Nodes)];
+const allNodes = () =>
+  isKubeadmCluster() ? kubeadmNodes : [...nodeNames, ...Object.values(ipv6Nodes)];
 
 const readIfPresent = (path: string) => (existsSync(path) ? readFileSync(path, 'utf8') : '');
 
@@ -45,7 +53,7 @@ export async function startCluster(): Promise<void> {
   await stopCluster();
   mkdirSync(clusterPath(), { recursive: true });
   // The shell reads a script while it runs, so a kept cluster needs copies that nobody edits.
-  for (const name of ['hub.sh', 'node.sh']) {
+  for (const name of ['hub.sh', 'node.sh', 'systemctl.sh']) {
     copyFileSync(join(import.meta.dirname, name), clusterPath(name));
   }
   const cgroups = createCgroups(`e2d-pods-${basename(clusterPath())}`);
@@ -59,7 +67,7 @@ export async function startCluster(): Promise<void> {
     ...['unshare', '--net', '--mount', '--pid', '--fork', clusterPath('hub.sh'), podsPath()],
     ...[
       join(etcdBinariesOf('3.6'), 'etcd'),
-      String(allNodes.length),
+      String(allNodes().length),
       process.execPath,
       ...services,
     ],
@@ -78,12 +86,14 @@ export async function startCluster(): Promise<void> {
 }
 
 async function waitUntilReady(): Promise<void> {
-  const nodes = allNodes.map((name) => `node/${name}`);
+  const nodes = allNodes().map((name) => `node/${name}`);
   const logs = ['boot.log', 'hub/api.log', 'n1/boot.log', 'n1/var/log/kubelet.log'];
+  const hasKubeletLog = (node: string) => existsSync(clusterPath(node, 'var/log/kubelet.log'));
   await waitUntil(
     async () => {
+      if (isKubeadmCluster()) return kubeadmNodes.every(hasKubeletLog);
       // The last node writes this log just before it registers.
-      if (!existsSync(clusterPath(`n${nodes.length}/var/log/kubelet.log`))) return false;
+      if (!hasKubeletLog(`n${nodes.length}`)) return false;
       await run(inClusterNetwork(['kubectl', 'wait', '--for=condition=Ready', ...nodes]));
       return run(inClusterNetwork(['getent', 'hosts', 'kubernetes.default.svc.cluster.local']));
     },

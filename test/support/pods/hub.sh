@@ -67,9 +67,19 @@ supervise() {
   done &
 }
 
+# Never returns, because the supervised components never end.
+run_nodes() {
+  for ((n = 1; n <= nodes; n++)); do
+    mkdir -p "$cluster/n$n"
+    (cd "$cluster/n$n" && exec "$cluster/node.sh" start "$n" "$tools" > boot.log 2>&1) &
+  done
+  wait
+}
+
 # One thread and less garbage collection save CPU time.
 export GOMAXPROCS=1 GOGC=300
 supervise services "$@"
+if [ "${TEST_PODS_CLUSTER:-}" = kubeadm ]; then run_nodes; fi
 supervise etcd "$etcd" --data-dir etcd --unsafe-no-fsync --log-level warn \
   --{listen,advertise}-client-urls=http://127.0.0.1:12379 --listen-peer-urls=http://127.0.0.1:12380
 supervise api kube-apiserver --etcd-servers=http://127.0.0.1:12379 --cert-dir=. \
@@ -90,8 +100,4 @@ supervise dns coredns -conf Corefile
 supervise proxy kube-proxy --kubeconfig=kubeconfig --hostname-override=n1 --masquerade-all \
   --conntrack-max-per-core=0 --conntrack-tcp-timeout-{established,close-wait}=0 --oom-score-adj=0
 
-for ((n = 1; n <= nodes; n++)); do
-  mkdir -p "$cluster/n$n"
-  (cd "$cluster/n$n" && exec "$cluster/node.sh" start "$n" "$tools" > boot.log 2>&1) &
-done
-wait
+run_nodes

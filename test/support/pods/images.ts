@@ -1,7 +1,7 @@
 /** Builds container images with buildah, and publishes them to the cluster's registry. */
 
 import { createHash } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { projectDirectory, projectFiles } from '../../architecture/project-files.ts';
 import { etcd35, etcd36 } from '../etcd-versions.ts';
@@ -16,9 +16,9 @@ export const imageEtcdVersions = { '3.5': etcd35, '3.6': etcd36 } as const;
 type Minor = keyof typeof imageEtcdVersions;
 
 /** Nothing listens here, so neither a build nor a pod can download etcd or reach a cloud. */
-const closedUrl = 'http://127.0.0.1:9';
+export const closedUrl = 'http://127.0.0.1:9';
 /** Each build after a source change adds about 400 MB. */
-const maxKeptImages = 12;
+const maxKeptImages = 16;
 
 export function etcdBinariesOf(minor: Minor): string {
   return join(testCacheHome(), 'e2d', 'etcd', imageEtcdVersions[minor]);
@@ -107,10 +107,7 @@ export async function runInImage(image: string, directory: string, script: strin
 
 /** Builds the stand-ins for the two images that would otherwise come from a public registry. */
 export async function buildBaseImages(): Promise<void> {
-  await imageOfFiles('localhost/pause:1', {
-    files: { [podsPath('machine/usr/bin/catatonit')]: '/catatonit' },
-    config: ['--entrypoint', '["/catatonit", "-P"]'],
-  });
+  await buildPauseImage('1');
   const env = {
     ...mockEndpoints(closedUrl),
     PATH: '/usr/local/bin:/usr/sbin:/usr/bin',
@@ -123,12 +120,43 @@ export async function buildBaseImages(): Promise<void> {
   });
 }
 
+function buildPauseImage(tag: string): Promise<string> {
+  return imageOfFiles(`localhost/pause:${tag}`, {
+    files: { [podsPath('machine/usr/bin/catatonit')]: '/catatonit' },
+    config: ['--entrypoint', '["/catatonit", "-P"]'],
+  });
+}
+
 /** Builds a stand-in for the etcd image that kubeadm's own manifest runs. */
 export function buildPlainEtcdImage(): Promise<string> {
   return imageOfFiles(`localhost/etcd:${imageEtcdVersions['3.6']}`, {
     files: { [etcdBinariesOf('3.6')]: '/usr/local/bin' },
     config: ['--env', 'PATH=/usr/local/bin'],
   });
+}
+
+/** Builds stand-ins for the images of kubeadm's control plane, with the tag `version`. */
+export async function buildControlPlaneImages(version: string): Promise<void> {
+  await buildPlainEtcdImage();
+  await buildPauseImage('3.10.1');
+  // These binaries need no library, but they are position independent.
+  const loader =
+    process.arch === 'x64' ? '/lib64/ld-linux-x86-64.so.2' : '/lib/ld-linux-aarch64.so.1';
+  for (const name of ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler']) {
+    await imageOfFiles(`localhost/${name}:${version}`, {
+      files: { [podsPath('kubernetes/bin', name)]: `/bin/${name}`, [realpathSync(loader)]: loader },
+      config: ['PATH=/bin', 'GOMAXPROCS=1', 'GOGC=300'].flatMap((one) => ['--env', one]),
+    });
+  }
+}
+
+/** Returns the path of the working tree's single binary, and builds it unless it exists. */
+export async function buildSingleBinary(): Promise<string> {
+  const file = podsPath('images', `e2d-${sourceHash()}`);
+  if (existsSync(`${file}.sha256`)) return file;
+  const parts = [process.execPath, etcdBinariesOf('3.6')];
+  await run(['npm', 'run', 'build:binary', '--', file, ...parts], { cwd: projectDirectory });
+  return file;
 }
 
 /** Empties the image cache if it has grown large. No cluster may be running. */

@@ -13,6 +13,14 @@ export function clusterPath(...parts: string[]): string {
   return podsPath('clusters', process.env['TEST_PODS_CLUSTER'] ?? 'default', ...parts);
 }
 
+/** The cluster of this name has only machines, on which its story installs Kubernetes. */
+export const kubeadmCluster = 'kubeadm';
+export const kubeadmNodes = ['n1', 'n2', 'n3'] as const;
+
+export function isKubeadmCluster(): boolean {
+  return process.env['TEST_PODS_CLUSTER'] === kubeadmCluster;
+}
+
 /** The address of the control plane, DNS, the image registry and the S3 mock. */
 export const hubAddress = '10.0.0.1';
 export const registryPort = 5000;

@@ -105,9 +105,15 @@ mount_kernel_file_systems() {
 }
 
 boot() {
-  local files=$PWD path
+  local files=$PWD path next=serve
   mkdir -p upper work merged var/{lib,log} etc/kubernetes/manifests
-  cp ../hub/kubeconfig "$0" etc/kubernetes/
+  install -D "$0" upper/opt/node.sh
+  if [ "${TEST_PODS_CLUSTER:-}" = kubeadm ]; then
+    next=serve-kubeadm
+    install -D ../systemctl.sh upper/usr/bin/systemctl
+  else
+    cp ../hub/kubeconfig etc/kubernetes/
+  fi
   mount -t overlay overlay -o "userxattr,lowerdir=$tools/machine,upperdir=upper,workdir=work" merged
   cd merged
   mount_kernel_file_systems
@@ -123,7 +129,7 @@ boot() {
   umount --lazy /old
   mount --make-rshared /
   exec env -i PATH=/opt/kubernetes/bin:/usr/sbin:/usr/bin GOMAXPROCS=1 GOGC=300 \
-    tini -- /etc/kubernetes/node.sh serve "$n"
+    tini -- /opt/node.sh "$next" "$n"
 }
 
 configure() {
@@ -170,14 +176,35 @@ authorization: { mode: AlwaysAllow }
 END
 }
 
+start_containerd() {
+  configure
+  containerd > /var/log/containerd.log 2>&1 &
+  until [ -S /run/containerd/containerd.sock ]; do sleep 0.2; done
+}
+
+# Runs the kubelet as the systemd unit in kubeadm's packages does. systemctl.sh controls it.
+serve_kubeadm() {
+  local flags
+  start_containerd
+  touch /var/log/kubelet.log
+  while sleep 1; do
+    if [ ! -e /run/kubelet.active ] || [ ! -e /var/lib/kubelet/config.yaml ]; then continue; fi
+    read -ra flags < <(cut -d '"' -f 2 /var/lib/kubelet/kubeadm-flags.env) || continue
+    kubelet --config /var/lib/kubelet/config.yaml --kubeconfig /etc/kubernetes/kubelet.conf \
+      --bootstrap-kubeconfig /etc/kubernetes/bootstrap-kubelet.conf "${flags[@]}" \
+      --housekeeping-interval 60s >> /var/log/kubelet.log 2>&1 &
+    echo $! > /run/kubelet.pid
+    wait $! || true
+    rm /run/kubelet.pid
+  done
+}
+
 serve() {
   local zones=(c a b) family own='' taints=''
   for family in "${families[@]}"; do own+=,${addresses[family]}; done
   # Only a story that asks for IPv6 gets it.
   if [[ ${families[*]} == *6* ]]; then taints=ipv6:NoSchedule; fi
-  configure
-  containerd > /var/log/containerd.log 2>&1 &
-  until [ -S /run/containerd/containerd.sock ]; do sleep 0.2; done
+  start_containerd
   while :; do
     kubelet --config /etc/kubelet.yaml --kubeconfig /etc/kubernetes/kubeconfig \
       --node-ip "${own#,}" --node-labels "topology.kubernetes.io/zone=${zones[n % 3]}" \

@@ -9,7 +9,7 @@ import { run } from './commands.ts';
 /** Runs a shell script as root on a node, and returns its output. */
 export function onNode(node: string, script: string): Promise<string> {
   const namespaces = ['--user', '--mount', '--net', '--pid', '--uts', '--ipc', '--root', '--wd'];
-  const env = ['env', '-i', 'PATH=/opt/kubernetes/bin:/usr/sbin:/usr/bin'];
+  const env = ['env', '-i', 'PATH=/opt/kubernetes/bin:/usr/local/bin:/usr/sbin:/usr/bin'];
   return run([
     'nsenter',
     `--target=${initPid(node)}`,

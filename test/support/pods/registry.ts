@@ -41,7 +41,7 @@ export function publishDirectory(image: string, directory: string): void {
 
 export function createRegistry(): Server {
   return createServer(({ method, url = '' }, response) => {
-    const route = /^\/v2\/(\w+)\/(manifests|blobs)\/(sha256:)?(\w[\w.-]*)/;
+    const route = /^\/v2\/([\w-]+)\/(manifests|blobs)\/(sha256:)?(\w[\w.-]*)/;
     const [, name, kind, isDigest, reference = ''] = route.exec(url) ?? [];
     const file = isDigest ? blobPath(reference) : manifestPath(`${name}:${reference}`);
     if (!existsSync(file)) return void response.writeHead(404).end();

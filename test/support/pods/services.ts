@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { startS3Server } from '../s3-server/s3-server.ts';
 import { waitUntil } from '../wait-until.ts';
-import { backupStore, hubAddress, registryPort } from './layout.ts';
+import { backupStore, hubAddress, isKubeadmCluster, registryPort } from './layout.ts';
 import { createRegistry } from './registry.ts';
 import { createStorageClass, reconcileVolumes } from './volumes.ts';
 
@@ -12,11 +12,15 @@ await startS3Server({
   buckets: [backupStore.bucket],
   credentials: [{ accessKeyId: backupStore.accessKey, secretAccessKey: backupStore.secretKey }],
 });
-await waitUntil(() => createStorageClass().then(() => true), {
-  what: 'the storage class is created',
-  withinMs: 300_000,
-});
-for (;;) {
-  await reconcileVolumes().catch((error: unknown) => process.stderr.write(`${error}\n`));
-  await pause(1000);
+if (!isKubeadmCluster()) await provideVolumes();
+
+async function provideVolumes(): Promise<never> {
+  await waitUntil(() => createStorageClass().then(() => true), {
+    what: 'the storage class is created',
+    withinMs: 300_000,
+  });
+  for (;;) {
+    await reconcileVolumes().catch((error: unknown) => process.stderr.write(`${error}\n`));
+    await pause(1000);
+  }
 }
