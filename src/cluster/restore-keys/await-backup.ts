@@ -79,6 +79,13 @@ async function awaitBackup(
   const last = Number((await etcd.transact({ conditions: [], success: [] }, { signal })).revision);
   if (stored >= last) return backup;
   const needed = await lastChangeIn({ first: stored + 1, last }, selector, deciding, context);
+  if (needed > stored && snapshots.catalogue.store.past) {
+    throw new E2dError(
+      `Cannot determine the most recent ${deciding}: at the as-of time the backup ended at ` +
+        `revision ${stored}, and the cluster is at revision ${last}.`,
+      { code: 'E2D_DELETION_UNKNOWN', remedy: `Pass --at ${stored} or an earlier point.` },
+    );
+  }
   if (needed > stored) context.inform(`Waiting for the backup to reach revision ${needed}.`);
   const timeout = deadline(waitMs);
   while (stored < needed) {

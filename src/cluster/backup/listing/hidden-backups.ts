@@ -75,10 +75,9 @@ function isSnapshotMetadata(key: string): boolean {
 function hiddenMessage(key: string, place: string): string {
   return (
     'Deleted backups still exist behind delete markers, such as ' +
-    `"${sanitize(truncateText(key, 300))}". To use ` +
-    say`them, set ${option('restore-from')} to '${place}?as-of=TIME' with a time before the ` +
-    'deletion (see docs/backup/stolen-credentials.md). For that, or if they were deleted on ' +
-    'purpose, ' +
+    `"${sanitize(truncateText(key, 300))}". To read them, use the URL '${place}?as-of=TIME' ` +
+    'with a time before the deletion, in a snapshot command or in ' +
+    say`${option('restore-from')} (see docs/backup/stolen-credentials.md). For new backups, ` +
     say`set ${option('snapshot-backup-url')} to an unused prefix, such as ${place}/2.`
   );
 }

@@ -57,7 +57,7 @@ describe('backups behind delete markers', () => {
     const verifier = storeIdentityVerifier({ url, record, onProblem: expect.fail });
     await expect(new Catalogue(store, verifier).list(bounds())).rejects.toMatchObject({
       code: 'E2D_STORE_STRANGE',
-      message: expect.stringContaining('behind delete markers'),
+      message: expect.stringMatching(/behind delete markers.*as-of=TIME.*a snapshot command/),
     });
   });
 

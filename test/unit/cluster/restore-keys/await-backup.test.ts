@@ -21,6 +21,7 @@ test('S26: the last value of a key is not read before its last write is backed u
     signal: stop.signal,
     lived: [{ lineage: 'oak', snapshots: [] }],
     seeker: { lineages: [] },
+    snapshots: { catalogue: { store: {} } },
     backup: {
       plan: async () => ({ revision: 11 }),
       histories: async () => [],
@@ -34,6 +35,11 @@ test('S26: the last value of a key is not read before its last write is backed u
     inform: (message: string) => stop.abort(message),
   } as unknown as RestoreContext;
   const request = { selector: selectorOf({ names: ['/a'] }), at: null, waitMs: 60_000 };
+  // The past of a bucket never catches up.
+  const past = { ...context, snapshots: { catalogue: { store: { past: {} } } } };
+  await expect(
+    catchUpWithCluster(request, past as unknown as RestoreContext, 'write'),
+  ).rejects.toMatchObject({ remedy: 'Pass --at 11 or an earlier point.' });
   await catchUpWithCluster(request, context, 'write').catch(String);
   expect(stop.signal.reason).toBe('Waiting for the backup to reach revision 12.');
 });
