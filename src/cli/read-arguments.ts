@@ -40,10 +40,15 @@ export function readArguments(
       continue;
     }
     const { spelling, inline } = split(argument);
-    const flag = known.get(spelling);
+    // kubectl's -n is our cluster size, which is a number.
+    const meansNamespace =
+      spelling === '-n' && 'namespace' in flags && /^[a-z]/.test(inline ?? args[index + 1] ?? '');
+    const flag = meansNamespace ? undefined : known.get(spelling);
     if (flag === undefined) {
       problems.push(
-        `${truncateText(spelling, 80)} is not a flag of this command.${didYouMean(spelling, known.keys())}`,
+        meansNamespace
+          ? '-n does not select a Kubernetes namespace. For that, pass --namespace.'
+          : `${truncateText(spelling, 80)} is not a flag of this command.${didYouMean(spelling, known.keys())}`,
       );
       // Skip the unknown flag's value, so that it is not parsed as a positional argument.
       if (inline === undefined && isValue(args[index + 1], known)) index += 1;

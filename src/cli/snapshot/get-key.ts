@@ -15,24 +15,25 @@ import { commandLineWith } from '../output/command-line.ts';
 import { commandFlag, isOn, usageError } from '../own-flags.ts';
 import { type BackupHistory, withBackupHistory } from './backup-history.ts';
 import { keyContextOf, readAt, readRequest, withRestoreContext } from './key-session.ts';
-import { withObjectKeys } from './object-names.ts';
+import { withCandidates, withObjectKeys } from './object-names.ts';
 import { readYamlFlags } from './read-yaml-flags.ts';
 
 /** Recovers one key from the backup store. Contacts the cluster only to write it, with `--put`. */
 export async function run(typed: Invocation): Promise<number> {
   const yaml = readYamlFlags(typed, 'put');
   return withBackupHistory(typed, async (history) => {
-    const invocation = await withObjectKeys(typed, history);
+    const { invocation, problem } = await withObjectKeys(typed, history);
     const name = invocation.argument ?? '';
     if (commandFlag('namespace', invocation) !== undefined) {
-      const problem = `${sanitize(name)} is an etcd key. Omit --namespace, or pass an object as TYPE/NAME.`;
-      throw usageError(problem, invocation);
+      const advice = 'Omit --namespace, or pass an object as TYPE/NAME.';
+      throw problem ?? usageError(`${sanitize(name)} is an etcd key. ${advice}`, invocation);
     }
-    if (isOn('put', invocation)) return put(name, history, invocation);
+    const explain = (error: unknown) => Promise.reject(withCandidates(error, problem));
+    if (isOn('put', invocation)) return put(name, history, invocation).catch(explain);
     const value = await readKey(
       { name, at: readAt(invocation) },
       keyContextOf(history, invocation),
-    );
+    ).catch(explain);
     const text = yaml && (await (await import('./render-yaml.ts')).renderYaml(name, value, yaml));
     const isSaved = await saveOutput(
       text === null ? value : Buffer.from(text),

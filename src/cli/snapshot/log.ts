@@ -56,7 +56,10 @@ export async function run(typed: Invocation): Promise<number> {
   const since = readSince(typed);
   const render = isOn('json', typed) ? asJson : asLines;
   return withBackupHistory(typed, async (backupHistory) => {
-    const invocation = await withObjectKeys(typed, backupHistory, { expectsObjects: true });
+    const { invocation, problem } = await withObjectKeys(typed, backupHistory, {
+      expectsObjects: true,
+    });
+    if (problem) throw problem;
     const selector = readLogFilter(invocation, [...invocation.args, ...listed]);
     const diffs =
       yaml && new ChangeDiffs({ ...yaml, selector, showsPuts }, backupHistory, terminal);

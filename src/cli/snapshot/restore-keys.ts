@@ -24,7 +24,7 @@ import { StepProgress } from '../output/step-progress.ts';
 import { isOn, isVerbose } from '../own-flags.ts';
 import { withBackupHistory } from './backup-history.ts';
 import { readRequest, withRestoreContext } from './key-session.ts';
-import { withObjectKeys } from './object-names.ts';
+import { withCandidates, withObjectKeys } from './object-names.ts';
 import { readListedKeys, readSelector } from './read-selector.ts';
 import { renderJson, renderPreview, renderRefusals } from './render-keys.ts';
 
@@ -34,7 +34,9 @@ export async function run(typed: Invocation): Promise<number> {
   const literal = readSelector(typed, [...typed.args, ...listed]);
   return withBackupHistory(typed, async (history) => {
     refuseChangeInObserveMode(typed, history);
-    const invocation = await withObjectKeys(typed, history);
+    const { invocation, problem } = await withObjectKeys(typed, history);
+    // As a literal key, a mistyped name would leave --namespace to select all of its objects.
+    if (problem && literal.namespace !== null) throw refusalOf(problem);
     const selector =
       invocation === typed ? literal : readSelector(invocation, [...invocation.args, ...listed]);
     return withRestoreContext(history, invocation, (context) => {
@@ -47,8 +49,15 @@ export async function run(typed: Invocation): Promise<number> {
         selector,
         valueFile,
       }).finally(() => valueFile.close());
-    });
+    }).catch((error: unknown) => Promise.reject(withCandidates(error, problem)));
   });
+}
+
+/** Gives a bad name the code of any other missing key next to `--namespace`. */
+function refusalOf(problem: E2dError): E2dError {
+  if (problem.code !== 'E2D_OBJECT_NAME') return problem;
+  const remedy = `Nothing was written. ${problem.remedy}`;
+  return new E2dError(problem.message, { code: 'E2D_KEYS_INCOMPLETE', remedy });
 }
 
 interface Restore extends RestoreContext {

@@ -15,19 +15,20 @@ const maxListed = 20;
 
 /**
  * Returns the object that each of kubectl's names means, using only the backup. Names that are
- * literal keys are left out. Throws `E2D_OBJECT_NAME` if a name is ambiguous or unknown.
+ * literal keys are left out. `problem` is about the first ambiguous or unknown name.
  */
 export async function resolveNames(
   request: NameRequest,
   context: KeyContext,
-): Promise<ReadonlyMap<string, FoundObject>> {
+): Promise<{ resolved: ReadonlyMap<string, FoundObject>; problem: E2dError | undefined }> {
   const { at, namespace, expectsObjects } = request;
   const [latest] = context.lived;
   const search = new NameSearch(request, context);
   const resolved = new Map<string, FoundObject>();
+  let problem: E2dError | undefined;
   if (at === null && latest !== undefined) await search.readEnd(latest);
   else await search.readPoint(at ?? { kind: 'latest' });
-  if (!expectsObjects && !search.holdsKubernetes) return resolved;
+  if (!expectsObjects && !search.holdsKubernetes) return { resolved, problem };
   if (at === null) await searchPast(search, request, context);
   for (const given of search.open.values()) {
     const matches = await matchesOf(given, namespace, search);
@@ -37,17 +38,18 @@ export async function resolveNames(
       continue;
     }
     if (only !== undefined) {
-      const problem = matches.length > 1 ? 'is ambiguous' : 'needs --namespace';
-      throw nameError(`${given} ${problem}.`, matches, 'Pass one of these names, or its key.');
+      const what = matches.length > 1 ? 'is ambiguous' : 'needs --namespace';
+      problem ??= nameError(`${given} ${what}.`, matches, 'Pass one of these names, or its key.');
+      continue;
     }
     const candidates = await candidatesFor(given, search);
     // Other applications can share an etcd with Kubernetes.
     if (expectsObjects || isBuiltInType(partsOf(given).type) || candidates.length > 0)
-      throw search.failure ?? (await unknownNameError(given, search, request, context));
+      problem ??= search.failure ?? (await unknownNameError(given, search, request, context));
   }
   if (search.failure && resolved.size > 0)
     context.warn(`Only a part of the backup was searched for the name: ${search.failure.message}`);
-  return resolved;
+  return { resolved, problem };
 }
 
 /** Deleted keys always count, so that a surviving object is not taken for its deleted namesake. */

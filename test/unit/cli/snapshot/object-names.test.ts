@@ -66,14 +66,41 @@ test.each([
   ['deploy/api --namespace shop', 'Cannot find', 'deployments/default/api'],
   ['service/fn --namespace shop', 'Cannot find', 'knative.dev/services/shop/fn'],
 ])('%s is refused, with a candidate that works', async (line, problem, path) => {
-  const { call } = await backupOf([first, cluster]);
-  const refused = await call('get-key', ...line.split(' '));
+  const { call, written } = await backupOf([first, cluster, { 1: del(web) }]);
+  const refused = await call('log', ...line.split(' '));
   expect(refused).toEqual({ exit: 2, out: '', err: expect.stringContaining(problem) });
-  expect(await call('log', ...line.split(' '))).toEqual(refused);
-  expect(await call('restore-keys', ...line.split(' '), '--yes')).toEqual(refused);
+  // A command line that could also mean a literal key keeps the exit code of a missing key.
+  const err = expect.stringContaining(refused.err.slice('e2d: '.length).replace(/.*\n$/, ''));
+  const exit = line.includes('--namespace') ? 2 : 1;
+  expect(await call('get-key', ...line.split(' '))).toEqual({ exit, out: '', err });
+  expect(await call('restore-keys', ...line.split(' '), '--yes')).toEqual({
+    exit: 1,
+    out: '',
+    err,
+  });
+  expect(written).toEqual({});
   const candidate = refused.err.split('\n').find((one) => one.includes(path)) ?? '';
   const words = candidate.trim().split(/ +/).slice(0, -1);
   expect((await call('get-key', ...words)).out).toBe(`${path}\n`);
+});
+
+test.each([
+  [[], 'no deletion of the selected keys'],
+  [['--at', '10'], 'None of the selected keys existed'],
+  [[web], 'not-found'],
+])('a missing key that resembles an object fails like any other, with %j', async (more, text) => {
+  const { call, written } = await backupOf([first, cluster, { 1: del(web) }]);
+  const { exit, out, err } = await call('restore-keys', 'node/gone', ...more, '--yes', '--json');
+  expect([exit, out + err]).toEqual([1, expect.stringContaining(text)]);
+  expect(web in written).toBe(text === 'not-found');
+});
+
+test("kubectl's -n is answered with --namespace", async () => {
+  const { call } = await backupOf([first, cluster]);
+  const refusal = { exit: 2, err: expect.stringContaining('pass --namespace.') };
+  for (const command of ['log', 'get-key', 'restore-keys'])
+    expect(await call(command, 'deploy/web', '-n', 'shop')).toMatchObject(refusal);
+  expect((await call('get-key', web, '-n', '3')).exit).toBe(0);
 });
 
 test('a name narrows --namespace, also in the suggested command', async () => {
