@@ -2,6 +2,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { otherClustersOf } from '../../../machines/backup/copies.ts';
+import { distrustOf, isListedAsEncrypted } from '../../../machines/backup/encryption.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
@@ -55,6 +56,9 @@ export async function run(invocation: Invocation): Promise<number> {
     const lineage = isNamed ? await chosenLineage(invocation, session, backup) : null;
     const selected =
       all || isEmpty ? entries : await selectSnapshots(backup, invocation, { ...session, lineage });
+    // S34: a planted backup passes every check.
+    const plain = selected.find((entry) => entry.kind === 'e2d' && !isListedAsEncrypted(entry));
+    if (plain) backup.onUnencrypted?.(`${distrustOf(`Backup ${plain.id}`)}.`);
     const judgeAge = async (listed: BackupReader) =>
       maxAgeMs === undefined ? null : checkAge(listed, { maxAgeMs, lineage, nowMs: Date.now() });
     // The downloads can take minutes, which must not count as the backup's age.
