@@ -32,6 +32,7 @@ export async function readBackup(
   );
   const backup = await BackupReader.open(snapshots, { signal }).finally(() => clearTimeout(notice));
   printWarnings(backup.listing.problems, invocation);
+  backup.requiresEncryption = hasEncryptionKey(snapshots);
   if (expectsEncryption(snapshots, backup)) {
     let hasWarned = false;
     backup.onUnencrypted = (warning) => {

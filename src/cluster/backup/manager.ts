@@ -276,9 +276,16 @@ export class StoreManager implements SnapshotManager {
         : null;
     const sentence = question?.kind === 'refusal' ? question.message : listed.sentence;
     const planned = { ...listed, sentence, ...(point && { point }) };
+    // S28: an operator can still approve a restore.
+    const unchecked = (error: unknown): StoreReading => {
+      signal.throwIfAborted();
+      if (listed.fact !== 'snapshot') return listed;
+      const doubt = `e2d cannot check that the newest backup is encrypted: ${textOf(error)}`;
+      return { ...listed, fact: 'inDoubt', sentence: doubt };
+    };
     const requiresEncryption = snapshots.encryptionKey !== null;
     const reading = requiresEncryption
-      ? await distrustUnencrypted(planned, backup, requester)
+      ? await distrustUnencrypted(planned, backup, requester).catch(unchecked)
       : planned;
     if (!snapshots.config.controlStore) return reading;
     const { commands, owner } = await readControl(snapshots.catalogue.store.objects, {

@@ -148,6 +148,7 @@ function recommendedSource(
     );
   }
   if (best === null) {
+    if (stored.refusal?.code === 'E2D_SNAPSHOT_UNENCRYPTED') throw stored.refusal;
     // A learner's data or a backup of another lineage can still be used, but only by name.
     const isStoreUseless = remedies.length === 0 && stored.snapshots.length > 0;
     const rest = isStoreUseless ? [abandonBackup()] : remedies;

@@ -25,6 +25,7 @@ import {
   type RestorablePoint,
   restoreTargetFor,
 } from '../backup/listing/restorable-points.ts';
+import { unnamedBackupError } from '../backup/listing/unencrypted-backups.ts';
 import { type RestoreMode, refused } from './refusals.ts';
 import {
   backupSource,
@@ -88,6 +89,8 @@ export async function findRestoreTarget(
     plan: candidate,
     ...(await previewPlan(candidate, backup)),
   }));
+  const unnamed = await unnamedBackupError(plan, backup, { ...query, command: 'restore' });
+  if (unnamed) throw unnamed;
   const isRollback = mode === 'goBack';
   const laterChanges = isRollback ? [] : await laterChangesWarnings(plan, backup);
   const givenUp = isRollback ? [] : await pointsGivenUp(plan, backup, report);

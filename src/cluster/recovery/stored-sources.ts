@@ -1,8 +1,10 @@
 import { candidatesFor } from '../../../machines/backup/candidates.ts';
+import { isListedAsEncrypted } from '../../../machines/backup/encryption.ts';
 import { lineagesSince } from '../../../machines/backup/lineages.ts';
 import type { Refusal, RestorePlan, RestorePoint } from '../../../machines/backup/planner/types.ts';
 import { undoneHistoryWarnings } from '../../../machines/backup/rollbacks.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import { parseRestorePointName } from '../../../machines/backup/snapshot-id.ts';
 import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { revisionReached } from '../../../machines/backup/stored-lineage.ts';
 import type { Identity } from '../../../machines/facts.ts';
@@ -23,6 +25,7 @@ import {
   type RestorablePoint,
   restoreTargetFor,
 } from '../backup/listing/restorable-points.ts';
+import { unnamedBackupError } from '../backup/listing/unencrypted-backups.ts';
 import {
   type BestPoint,
   backupSource,
@@ -77,14 +80,34 @@ export interface RecoveryQuery {
   readonly nowMs: number;
 }
 
-/**
- * Lists the snapshots as recovery sources, and plans the restore from the named one. The snapshot
- * that `latest` starts from is listed at the revision that its change log reaches.
- */
+/** S34: like `allSources`, but with encryption on, only encrypted backups can be proposed. */
 export async function plannedSources(
   backup: BackupReader,
   query: RecoveryQuery,
 ): Promise<StoredSources> {
+  const all = await allSources(backup, query);
+  if (!backup.requiresEncryption || backup.listing.entries.every(isListedAsEncrypted)) return all;
+  const encrypted = await backup.encryptedOnly();
+  const trusted = await allSources(encrypted, { ...query, named: null });
+  const kept = new Set(encrypted.listing.entries.map(({ id }) => id));
+  // A forged ordinal must not rule out the encrypted snapshots.
+  const excluded = all.snapshots
+    .filter(({ id }) => !kept.has(parseRestorePointName(id).id))
+    .map((one) => ({ ...one, ordinal: 0, obstacle: 'it is not encrypted' }));
+  return {
+    ...trusted,
+    ...all,
+    snapshots: [...trusted.snapshots, ...excluded],
+    bestPoint: trusted.bestPoint,
+    ...(query.named === null && { sourceOf: trusted.sourceOf }),
+  };
+}
+
+/**
+ * Lists the snapshots as recovery sources, and plans the restore from the named one. The snapshot
+ * that `latest` starts from is listed at the revision that its change log reaches.
+ */
+async function allSources(backup: BackupReader, query: RecoveryQuery): Promise<StoredSources> {
   const { report, named, nowMs } = query;
   const { cluster, etcd } = report;
   const parentLineage = parentLineageOf(query, backup.listing.entries);
@@ -97,11 +120,17 @@ export async function plannedSources(
       request: parseRestoreRequest(name, backup.listing.entries),
       seeker: { ...requester, etcdVersion },
     });
+  const unnamedError = (name: string, outcome: RestorePlan | Refusal) => {
+    const request = parseRestoreRequest(name, backup.listing.entries);
+    return unnamedBackupError(outcome, backup, { command: 'recover', request, seeker: requester });
+  };
   const latest = await planOf('latest', etcd.version ?? undefined);
   const [nearest] = latest.kind === 'refusal' ? latest.nearest : [];
   const best = nearest === undefined ? latest : await planOf(nameOfPoint(nearest));
-  const refusal =
+  const unplanned =
     latest.kind === 'refusal' && nearest ? refusalToError(latest, sourceFlagWording) : undefined;
+  const unnamed = await unnamedError('latest', latest);
+  const refusal = unnamed ?? unplanned;
   const { shown } = best.kind === 'plan' ? await previewPlan(best, backup) : { shown: null };
   const sources = sourcesWith({ plan: best, shown }, backup, search);
   const listedUpTo = refusal ? newestListedRevision(lineage ?? '', backup) : 0;
@@ -110,7 +139,7 @@ export async function plannedSources(
     parentLineage,
     reached: Math.max(sources.reached, listedUpTo),
     bestPoint: (await bestPointFor(report, backup)) ?? undefined,
-    warnings: refusal === undefined ? [] : [refusal.message],
+    warnings: [unplanned, unnamed].flatMap((error) => error?.message ?? []),
   };
   if (named === null || named === 'this-node') return { ...found, ...(refusal && { refusal }) };
   const plan = named === 'latest' ? latest : await planOf(named);
@@ -120,6 +149,8 @@ export async function plannedSources(
     };
     return { ...found, find };
   }
+  const error = await unnamedError(named, plan);
+  if (error) throw error;
   const { shown: chosen } = await previewPlan(plan, backup);
   const { find, sourceOf } = sourcesWith({ plan, shown: chosen }, backup, search);
   return {

@@ -82,6 +82,8 @@ export class BackupReader {
   progress: ReadProgress | undefined;
   /** S34: if set, plans warn of unencrypted data, and `selectedChanges` reports it here. */
   onUnencrypted: ((warning: string) => void) | undefined;
+  /** S34: true if encryption is on, so that an operator must name an unencrypted backup. */
+  requiresEncryption = false;
   readonly #store: StoreView | OpenSnapshots;
   readonly #signal: AbortSignal;
   #listing: Listing;

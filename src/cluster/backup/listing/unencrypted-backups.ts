@@ -1,9 +1,15 @@
 import { distrustOf, isListedAsEncrypted } from '../../../../machines/backup/encryption.ts';
 import { candidatesOf } from '../../../../machines/backup/planner/latest.ts';
-import type { Refusal, RestorePlan } from '../../../../machines/backup/planner/types.ts';
+import type {
+  Refusal,
+  RestorePlan,
+  RestoreRequest,
+} from '../../../../machines/backup/planner/types.ts';
 import type { StoreReading } from '../../../../machines/backup/snapshot-facts.ts';
 import { restorePointName } from '../../../../machines/backup/snapshot-id.ts';
 import { snapshotsByLineage } from '../../../../machines/backup/snapshot-order.ts';
+import { namedPoint, quotedCommand } from '../../../../machines/suggested-command.ts';
+import { UnencryptedBackupError } from '../../../base/errors/format-errors.ts';
 import { nameOfPlan, nameOfPoint } from '../change-log/point-names.ts';
 import type { BackupReader, RestoreRequester } from './backup-reader.ts';
 import { originOf } from './read-store.ts';
@@ -25,13 +31,16 @@ export async function distrustUnencrypted(
     return { ...rest, ...(earlier && { point: toOfferedPoint(earlier) }) };
   }
   const latest = await backup.plan({ kind: 'latest' }, { ...requester, mayFallBack: true });
-  const unencrypted = await (latest.kind === 'plan'
-    ? unencryptedPointOf(latest, backup)
-    : unencryptedChoiceAfter(latest, backup, requester));
+  const unencrypted = await unencryptedPointOf(latest, backup, requester);
   if (unencrypted === null) return reading;
   const point = await newestEncryptedPoint(backup, requester);
   // S6: the operator has to choose between several clusters in any case.
   if (reading.fact === 'ambiguous' && point === null) return reading;
+  // S1: a newer backup may only lack its key, so that remedy stays.
+  if (reading.fact === 'inDoubt') {
+    const sentence = `${reading.sentence}. ${distrustOf(`Backup ${unencrypted}`)}`;
+    return { ...rest, sentence, ...(point && { point: toOfferedPoint(point) }) };
+  }
   const refusal = latest.kind === 'refusal' ? `. ${latest.message.replace(/\.$/, '')}` : '';
   return {
     ...rest,
@@ -41,6 +50,38 @@ export async function distrustUnencrypted(
     // The restored cluster takes its etcd settings from the origin.
     ...(point ? { point: toOfferedPoint(point), ...originOf(point.entry) } : origin && { origin }),
   };
+}
+
+interface PlannedRequest {
+  readonly command: 'restore' | 'recover';
+  readonly request: RestoreRequest;
+  readonly seeker: RestoreRequester;
+}
+
+/** S34: returns the error for an unencrypted backup that the operator did not name, if any. */
+export async function unnamedBackupError(
+  outcome: RestorePlan | Refusal,
+  backup: BackupReader,
+  { command, request, seeker }: PlannedRequest,
+): Promise<UnencryptedBackupError | undefined> {
+  const id = request.kind === 'snapshot' ? request.id : request.from;
+  const isNamed = backup.listing.entries.some((one) => one.id === id && !isListedAsEncrypted(one));
+  if (!backup.requiresEncryption || isNamed) return undefined;
+  const unencrypted = await unencryptedPointOf(outcome, backup, seeker);
+  if (unencrypted === null) return undefined;
+  const commandFor = (name: string) =>
+    command === 'restore'
+      ? quotedCommand('restore', namedPoint(name))
+      : quotedCommand('recover', '--source', namedPoint(name));
+  const point = await newestEncryptedPoint(backup, seeker);
+  const encrypted = point
+    ? `To restore the newest encrypted backup, run ${commandFor(point.name)}.`
+    : 'No usable encrypted backup of this cluster was found.';
+  return new UnencryptedBackupError(
+    `Backup ${unencrypted}`,
+    `${encrypted} Only if you know that your cluster wrote the unencrypted backup, run ` +
+      `${commandFor(unencrypted)}.`,
+  );
 }
 
 /** Returns null unless the encrypted backups show which of them are the requester's. */
@@ -54,7 +95,12 @@ export async function newestEncryptedPoint(
 }
 
 /** A node accepts unencrypted data only under the ID of an unencrypted snapshot. */
-async function unencryptedPointOf(plan: RestorePlan, backup: BackupReader): Promise<string | null> {
+async function unencryptedPointOf(
+  plan: RestorePlan | Refusal,
+  backup: BackupReader,
+  requester: RestoreRequester,
+): Promise<string | null> {
+  if (plan.kind === 'refusal') return unencryptedChoiceAfter(plan, backup, requester);
   const id = await backup.unencryptedIn(plan);
   if (id === null) return null;
   if (id === plan.entry.id || plan.revision === null) return nameOfPlan(plan);

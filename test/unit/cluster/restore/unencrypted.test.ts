@@ -1,15 +1,19 @@
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { beforeEach, expect, onTestFinished, test } from 'vitest';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { RestorePlan } from '../../../../machines/backup/planner/types.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import { backupOf } from '../../../../machines/control-files/control-files.ts';
 import type { OperatorRestoreRequest } from '../../../../machines/facts.ts';
 import { decide } from '../../../../machines/lifecycle/decide.ts';
+import type { StatusReport } from '../../../../machines/status-report.ts';
 import type { EtcdBinaries } from '../../../../src/adapters/etcd/binaries/etcd-binaries.ts';
 import type { SingleObject } from '../../../../src/adapters/object-stores/object-store.ts';
 import { systemClock } from '../../../../src/base/clock/clock.ts';
 import type { E2dError } from '../../../../src/base/errors/e2d-error.ts';
+import type { Invocation } from '../../../../src/cli/command.ts';
+import { readBackup } from '../../../../src/cli/snapshot/backup-history.ts';
+import { parseRestoreRequest } from '../../../../src/cluster/backup/change-log/point-names.ts';
 import { segmentFilesIn } from '../../../../src/cluster/backup/change-log/segment-files.ts';
 import { encodeMerged } from '../../../../src/cluster/backup/change-log/segments/merged-format.ts';
 import { RunningHash } from '../../../../src/cluster/backup/change-log/segments/running-hash.ts';
@@ -20,6 +24,9 @@ import { dataKey, recordKey } from '../../../../src/cluster/backup/listing/layou
 import { Catalogue } from '../../../../src/cluster/backup/listing/read-catalogue.ts';
 import { type ManagerDeps, StoreManager } from '../../../../src/cluster/backup/manager.ts';
 import { addCommand } from '../../../../src/cluster/control-files/write-control.ts';
+import { chooseSource, recoveryViewOf } from '../../../../src/cluster/recovery/plan-recovery.ts';
+import { findRestoreTarget } from '../../../../src/cluster/recovery/plan-restore.ts';
+import { plannedSources } from '../../../../src/cluster/recovery/stored-sources.ts';
 import {
   type ChooseDeps,
   chooseFromStore,
@@ -82,6 +89,7 @@ async function openNode(single: SingleObject | null = null) {
   const [dataDir, clock] = [await temporaryDirectory(), systemClock];
   const manager = new StoreManager({
     ...{ config, clock, files: segmentFilesIn(dataDir), record: { read: async () => null } },
+    onProblem() {},
     openSnapshots: async () => snapshots,
     etcdVersion: async () => seeker.etcdVersion,
   } as unknown as ManagerDeps);
@@ -243,4 +251,93 @@ test.each([{}, listedAsEncrypted])('S34: forged snapshots expire no others (%j)'
   await (await openNode()).manager.prune('oak', signal);
   expect(store.objects.keys).toEqual(expect.arrayContaining(kept));
   expect(store.objects.keys).not.toContain(dataKey(older.id));
+});
+
+/** The choices of `e2d restore` and `e2d recover` on a node with encryption on. */
+async function openCommands(single: SingleObject | null = null) {
+  const { snapshots: own } = (await openNode(single)).deps;
+  const snapshots = { ...own, config: { ...own.config, isEncryptedByNode: true } };
+  const err = vi.fn();
+  const invocation = { terminal: { err } } as unknown as Invocation;
+  const backup = await readBackup({ snapshots, signal }, invocation);
+  const report = {
+    node: { name: 'a' },
+    cluster: { id: 'c', lineage: 'oak', successor: null },
+    etcd: { version: seeker.etcdVersion, clientUrl: 'http://a:2379' },
+    peers: [],
+  } as unknown as StatusReport;
+  const state = { report, mode: 'approve', askPosition: async () => null } as const;
+  const restore = (name: string) =>
+    findRestoreTarget(parseRestoreRequest(name, backup.listing.entries), backup, state);
+  const recover = async (named: string | null, revision?: number) => {
+    const stored = await plannedSources(backup, { report, identity: null, named, nowMs: 0 });
+    const log = { clusterId: 'c', raftTerm: 2, index: 9, dbSizeBytes: 1, isAtRest: false };
+    const node = { name: 'a', isOwn: true, clientUrl: '', clusterId: 'c', problem: null };
+    const survivors = revision ? [{ ...node, hasData: true, status: { ...log, revision } }] : [];
+    const { ranked } = recoveryViewOf(report, { survivors, stored, movedAside: [] });
+    return { ...chooseSource(ranked, stored, { named, commandFor: String }), ...stored };
+  };
+  return { restore, recover, err };
+}
+
+const offering = (commands: string) => ({
+  ...refused,
+  exit: 2,
+  remedy: expect.stringMatching(commands),
+});
+
+test.each([{}, { ordinal: 1 }])('S34: commands pick no unencrypted backup (%j)', async (more) => {
+  const own = await snapshot(100, key);
+  await segment(own, key);
+  const { id } = await snapshot(200, null, more);
+  const { restore, recover } = await openCommands();
+  const both = (command: string) =>
+    offering(`"e2d ${command} ${own.id}@102".*"e2d ${command} ${id}"`);
+  await expect(restore('latest')).rejects.toMatchObject(both('restore'));
+  expect(await restore(id)).toMatchObject({ entry: { id } });
+  expect(await recover(null, 102)).toMatchObject({
+    source: { kind: 'survivor' },
+    bestPoint: { name: `${own.id}@102` },
+    warnings: [expect.stringContaining(`${id} is not encrypted`)],
+  });
+  for (const named of [null, 'latest'])
+    await expect(recover(named, 101)).rejects.toMatchObject(both('recover --source'));
+  expect(await recover(id, 102)).toMatchObject({ source: { snapshot: { id } } });
+});
+
+test('S34: recover offers an old unencrypted backup only if there is no other', async () => {
+  const { id } = await snapshot(90, null);
+  await expect((await openCommands()).recover(null)).rejects.toMatchObject(offering(id));
+  await snapshot(100, key);
+  expect(await (await openCommands()).recover(null)).toMatchObject({ revision: 100, warnings: [] });
+});
+
+test('S1: a missing key is still the remedy if an unencrypted snapshot remains', async () => {
+  await snapshot(90, null);
+  await snapshot(100, key, { encryptionKeyId: 'f'.repeat(key.id.length) });
+  const { fact, sentence, point, unencrypted } = await (await openNode()).read();
+  expect(point).toBeUndefined();
+  const read = { store: fact, storeSentence: sentence, unencryptedPoint: unencrypted };
+  const decision = decide(lifecycleFacts({ ...read, peers: [peer('b'), peer('c')] }));
+  expect(JSON.stringify(decision)).toMatch(/cannot be read.*supply its encryption key/);
+});
+
+test('S28: a planning error leaves the choice to an operator', async () => {
+  await snapshot(90, null);
+  await snapshot(100, key);
+  const plan = vi.spyOn(BackupReader.prototype, 'plan').mockRejectedValue(new Error('denied'));
+  onTestFinished(() => plan.mockRestore());
+  expect(await (await openNode()).read()).toMatchObject({ fact: 'inDoubt' });
+});
+
+test('S34: an encrypted snapshot of the Go e2d causes no warning', async () => {
+  const { id } = await snapshot(100, key);
+  const bytes = await goFile('encrypted');
+  const single = { name: 'go', sizeBytes: bytes.length, modifiedAt: '2099-01-01T00:00:00Z' };
+  const { restore, err } = await openCommands({
+    ...single,
+    read: async () => Readable.from([bytes]),
+  });
+  for (const name of [id, 'go']) expect((await restore(name)).warnings).toEqual([]);
+  expect(err).not.toHaveBeenCalled();
 });
