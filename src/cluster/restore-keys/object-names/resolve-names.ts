@@ -39,7 +39,7 @@ export async function resolveNames(
     }
     if (only !== undefined) {
       const what = matches.length > 1 ? 'is ambiguous' : 'needs --namespace';
-      problem ??= nameError(`${given} ${what}.`, matches, 'Pass one of these names, or its key.');
+      problem ??= nameError(`${given} ${what}.`, matches, 'Pass one of these names.');
       continue;
     }
     const candidates = await candidatesFor(given, search);
