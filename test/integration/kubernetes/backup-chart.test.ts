@@ -63,6 +63,8 @@ describe.skipIf(!hasHelm)('the backup chart', () => {
     ['Set backup.url', { backup: {} }],
     ['Set backup.encryptionKeySecret', { backup: { url } }],
     ['must outlive the pod', { backup: { url: 'file:///data/backups' } }],
+    ['Remove as-of', { backup: { url: `${url}?as-of=2026-11-21T10:00:00Z`, encryption: false } }],
+    ['as E2D_AWS_SECRET_KEY', { config: { 'aws-secret-key': 'secret' } }],
     ['Remove either', { tls: { existingSecret: 'etcd' } }],
   ])('refuses with "%s"', (message, values) => {
     expect(() => render({ preset: 'k3s', ...values })).toThrow(message);

@@ -17,6 +17,14 @@
 {{- if and .backup.encryption (not .backup.encryptionKeySecret) }}
 {{- fail "Set backup.encryptionKeySecret to a Secret with backup.key. To store everything unencrypted, including Secrets, set backup.encryption to false." }}
 {{- end }}
+{{- if contains "as-of=" .backup.url }}
+{{- fail "Remove as-of from backup.url, and use a new prefix. The past of a bucket can only be read." }}
+{{- end }}
+{{- range $option, $_ := .config }}
+{{- if regexMatch "((access|secret|spaces)-key|-secret|-token|heartbeat-url)$" $option }}
+{{- fail (printf "config.%s would be readable in the Deployment. Put it in backup.credentialsSecret as E2D_%s." $option (upper $option | replace "-" "_")) }}
+{{- end }}
+{{- end }}
 {{- if and .prometheusRule.enabled (not .podMonitor.enabled) }}
 {{- fail "prometheusRule.enabled needs podMonitor.enabled." }}
 {{- end }}
