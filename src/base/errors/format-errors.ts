@@ -1,5 +1,4 @@
 import { commandOption, words } from '../../../machines/advice/wording.ts';
-import { distrustOf } from '../../../machines/backup/encryption.ts';
 import { E2dError } from './e2d-error.ts';
 
 /** Creates the error for corrupt stored data. `reason` completes the message after a colon. */
@@ -16,26 +15,6 @@ export function snapshotKeyError(message: string): E2dError {
     code: 'E2D_SNAPSHOT_KEY',
     remedy: words`Pass its key with ${commandOption('snapshot-encryption-key-file')} or --ca-key, and any further keys with ${commandOption('snapshot-decryption-key-file')}.`,
   });
-}
-
-/** S34: unlike damage, this never makes a restore fall back to an older snapshot. */
-export class UnencryptedBackupError extends E2dError {
-  constructor(
-    subject: string,
-    remedy = 'Only if you trust it, run "e2d restore" with its ID on a node.',
-  ) {
-    super(`${distrustOf(subject)} (rule S34).`, { code: 'E2D_SNAPSHOT_UNENCRYPTED', remedy });
-  }
-}
-
-/** S34: not even an operator can restore it, because they would believe that it is encrypted. */
-export class ForgedSnapshotError extends UnencryptedBackupError {
-  constructor(snapshotId: string) {
-    super(
-      `Snapshot ${snapshotId} is listed as encrypted, but its data`,
-      'e2d never writes such a snapshot. Use another one.',
-    );
-  }
 }
 
 export function emptySnapshotError(): E2dError {

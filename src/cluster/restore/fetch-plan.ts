@@ -8,11 +8,12 @@ import type { ChangeRange, RestorePlan } from '../../../machines/backup/planner/
 import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
 import { InvalidDatabase } from '../../adapters/etcd/data-dir/bolt-tree.ts';
 import { readDatabaseEnd } from '../../adapters/etcd/data-dir/database-end.ts';
-import { corruptError, UnencryptedBackupError } from '../../base/errors/format-errors.ts';
+import { corruptError } from '../../base/errors/format-errors.ts';
 import { SnapshotTooNewError } from '../backup/change-log/follow-plan.ts';
 import { DamagedSegmentError } from '../backup/change-log/segments/change-log-errors.ts';
 import { DigestError } from '../backup/digests/digest-error.ts';
 import { digestsOfFile } from '../backup/digests/scan-database.ts';
+import { UnencryptedBackupError } from '../backup/formats/unencrypted-errors.ts';
 import type { UnpackedSnapshot } from '../backup/formats/unpack-snapshot.ts';
 import type { BackupReader } from '../backup/listing/backup-reader.ts';
 import type { OpenSnapshots } from '../backup/open-snapshots.ts';

@@ -9,8 +9,8 @@ import type { StoreReading } from '../../../../machines/backup/snapshot-facts.ts
 import { restorePointName } from '../../../../machines/backup/snapshot-id.ts';
 import { snapshotsByLineage } from '../../../../machines/backup/snapshot-order.ts';
 import { namedPoint, quotedCommand } from '../../../../machines/suggested-command.ts';
-import { UnencryptedBackupError } from '../../../base/errors/format-errors.ts';
 import { nameOfPlan, nameOfPoint } from '../change-log/point-names.ts';
+import { UnencryptedBackupError } from '../formats/unencrypted-errors.ts';
 import type { BackupReader, RestoreRequester } from './backup-reader.ts';
 import { originOf } from './read-store.ts';
 import { bestRestorablePoint, type RestorablePoint, toOfferedPoint } from './restorable-points.ts';

@@ -2,7 +2,7 @@ import { isListedAsEncrypted } from '../../../../machines/backup/encryption.ts';
 import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
-import { ForgedSnapshotError, UnencryptedBackupError } from '../../../base/errors/format-errors.ts';
+import { ForgedSnapshotError, UnencryptedBackupError } from '../formats/unencrypted-errors.ts';
 import { type UnpackedSnapshot, unpackSnapshot } from '../formats/unpack-snapshot.ts';
 import { dataKey } from '../listing/layout.ts';
 import type { OpenSnapshots } from '../open-snapshots.ts';
