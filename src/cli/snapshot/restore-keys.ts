@@ -39,7 +39,7 @@ export async function run(typed: Invocation): Promise<number> {
     if (problem && literal.namespace !== null) throw refusalOf(problem);
     const selector =
       invocation === typed ? literal : readSelector(invocation, [...invocation.args, ...listed]);
-    return withRestoreContext(history, invocation, (context) => {
+    const exitCode = await withRestoreContext(history, invocation, (context) => {
       // The plan of a large restore stays in memory until the end.
       if (invocation.terminal.ownsProcess) minimizeHeapGrowth();
       const valueFile = new ValueFile();
@@ -50,6 +50,9 @@ export async function run(typed: Invocation): Promise<number> {
         valueFile,
       }).finally(() => valueFile.close());
     }).catch((error: unknown) => Promise.reject(withCandidates(error, problem)));
+    // With --json, a missing key is a result and not an error.
+    if (problem && exitCode !== 0) typed.terminal.err(`${problem.message}\n`);
+    return exitCode;
   });
 }
 

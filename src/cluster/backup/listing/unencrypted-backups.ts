@@ -36,10 +36,14 @@ export async function distrustUnencrypted(
   const point = await newestEncryptedPoint(backup, requester);
   // S6: the operator has to choose between several clusters in any case.
   if (reading.fact === 'ambiguous' && point === null) return reading;
+  // The restored cluster takes its etcd settings from the origin.
+  const offer = point
+    ? { point: toOfferedPoint(point), ...originOf(point.entry) }
+    : origin && { origin };
   // S1: a newer backup may only lack its key, so that remedy stays.
   if (reading.fact === 'inDoubt') {
     const sentence = `${reading.sentence}. ${distrustOf(`Backup ${unencrypted}`)}`;
-    return { ...rest, sentence, ...(point && { point: toOfferedPoint(point) }) };
+    return { ...rest, sentence, ...offer };
   }
   const refusal = latest.kind === 'refusal' ? `. ${latest.message.replace(/\.$/, '')}` : '';
   return {
@@ -47,8 +51,7 @@ export async function distrustUnencrypted(
     fact: 'inDoubt',
     sentence: `${distrustOf(`backup ${unencrypted}`)}${refusal}`,
     unencrypted,
-    // The restored cluster takes its etcd settings from the origin.
-    ...(point ? { point: toOfferedPoint(point), ...originOf(point.entry) } : origin && { origin }),
+    ...offer,
   };
 }
 
@@ -73,15 +76,17 @@ export async function unnamedBackupError(
     command === 'restore'
       ? quotedCommand('restore', namedPoint(name))
       : quotedCommand('recover', '--source', namedPoint(name));
+  const ifTrusted =
+    'Only if you know that your cluster wrote the unencrypted backup, run ' +
+    `${commandFor(unencrypted)}.`;
+  // The newest backup has the mistake that a rollback is meant to undo.
+  if (request.kind !== 'latest')
+    return new UnencryptedBackupError(`Backup ${unencrypted}`, ifTrusted);
   const point = await newestEncryptedPoint(backup, seeker);
   const encrypted = point
     ? `To restore the newest encrypted backup, run ${commandFor(point.name)}.`
     : 'No usable encrypted backup of this cluster was found.';
-  return new UnencryptedBackupError(
-    `Backup ${unencrypted}`,
-    `${encrypted} Only if you know that your cluster wrote the unencrypted backup, run ` +
-      `${commandFor(unencrypted)}.`,
-  );
+  return new UnencryptedBackupError(`Backup ${unencrypted}`, `${encrypted} ${ifTrusted}`);
 }
 
 /** Returns null unless the encrypted backups show which of them are the requester's. */

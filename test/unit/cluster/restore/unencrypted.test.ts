@@ -277,7 +277,9 @@ async function openCommands(single: SingleObject | null = null) {
     const { ranked } = recoveryViewOf(report, { survivors, stored, movedAside: [] });
     return { ...chooseSource(ranked, stored, { named, commandFor: String }), ...stored };
   };
-  return { restore, recover, err };
+  const rollBack = (revision: number) =>
+    findRestoreTarget({ kind: 'revision', revision }, backup, state);
+  return { restore, rollBack, recover, err };
 }
 
 const offering = (commands: string) => ({
@@ -312,6 +314,13 @@ test('S34: recover offers an old unencrypted backup only if there is no other', 
   expect(await (await openCommands()).recover(null)).toMatchObject({ revision: 100, warnings: [] });
 });
 
+test('S37: a rollback to unencrypted data is not offered the newest backup instead', async () => {
+  const { id } = await snapshot(90, null);
+  await snapshot(100, key);
+  const { rollBack } = await openCommands();
+  await expect(rollBack(90)).rejects.toMatchObject(offering(`^[^"]*"e2d restore ${id}[^"]*".$`));
+});
+
 test('S1: a missing key is still the remedy if an unencrypted snapshot remains', async () => {
   await snapshot(90, null);
   await snapshot(100, key, { encryptionKeyId: 'f'.repeat(key.id.length) });
@@ -320,6 +329,8 @@ test('S1: a missing key is still the remedy if an unencrypted snapshot remains',
   const read = { store: fact, storeSentence: sentence, unencryptedPoint: unencrypted };
   const decision = decide(lifecycleFacts({ ...read, peers: [peer('b'), peer('c')] }));
   expect(JSON.stringify(decision)).toMatch(/cannot be read.*supply its encryption key/);
+  await snapshot(80, key);
+  expect((await (await openNode()).read()).origin?.lineage).toBe('oak');
 });
 
 test('S28: a planning error leaves the choice to an operator', async () => {
