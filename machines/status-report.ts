@@ -360,6 +360,8 @@ export interface SnapshotReport {
   readonly proof: RestoreTestReport | null;
   /** Why the last restore test could not be completed. This says nothing about the snapshot. */
   readonly proofFault: string | null;
+  /** Present if that test was skipped, because it exceeds the backup chart's scratch space. */
+  readonly proofSkipped?: boolean;
   /**
    * The time between snapshots, which is longer with continuous backup. Absent in reports of
    * earlier versions.

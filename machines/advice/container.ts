@@ -46,17 +46,10 @@ export function containerTable({ pod, isBackupChart }: Container): Table {
   };
 }
 
-const scratchValue = 'the Helm value scratch.size';
-
 const backupChartSteps = {
   'encryption-options': () => 'backup.encryption=true and backup.encryptionKeySecret',
-  'enlarge-disk': () => `raise ${scratchValue}`,
+  'enlarge-disk': () => 'raise the Helm value scratch.size',
 } satisfies Partial<Table>;
-
-/** Tells the backup chart's limit from a full disk. Their errors differ only in the advice. */
-export function exceedsScratch(error: string | null | undefined): boolean {
-  return error?.includes('Not enough disk space') === true && error.includes(scratchValue);
-}
 
 const certificateSteps = {
   'renew-certificate': () => 'renew it outside the pod, and update its Secret or file',

@@ -1,4 +1,3 @@
-import { exceedsScratch } from '../advice/container.ts';
 import type { ErrorInfo } from '../facts.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import { changeLogEndsSoon } from './change-log.ts';
@@ -80,7 +79,7 @@ export function recordRestoreTests(
     proof: latest,
     toProve: isDue ? newestId : null,
     // Otherwise the backup would be unhealthy during each new attempt.
-    ...(!(isDue && exceedsScratch(context.backup.proofFault?.message)) && { proofFault: null }),
+    ...(!(isDue && context.backup.proofFault?.code === 'E2D_SCRATCH_FULL') && { proofFault: null }),
   });
 }
 

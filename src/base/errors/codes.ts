@@ -104,6 +104,11 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
     sentence: 'There is not enough disk space for the restore or restore test.',
     remedy: say`${{ action: 'enlarge-disk' }}, or delete old data that was moved aside.`,
   },
+  E2D_SCRATCH_FULL: {
+    exit: 1,
+    sentence: "The operation does not fit in the backup chart's scratch space.",
+    remedy: 'Raise the Helm value scratch.size.',
+  },
   E2D_FAILED: {
     exit: 1,
     sentence: 'The node cannot continue.',

@@ -11,5 +11,6 @@ export async function probeDiskSpace(demand: SpaceDemand): Promise<readonly Find
   // The backup chart's limit is not to blame for another volume, or for a full disk.
   const fitsLimit = checkDiskSpace(demand, await scratchBytesLeft(demand.directory)).length === 0;
   const env = fitsLimit ? { ...process.env, POD_SCRATCH_BYTES: '' } : process.env;
-  return checkDiskSpace(demand, freeBytes, platformOf(env));
+  const findings = checkDiskSpace(demand, freeBytes, platformOf(env));
+  return fitsLimit ? findings : findings.map((one) => ({ ...one, code: 'E2D_SCRATCH_FULL' }));
 }

@@ -1,9 +1,7 @@
-import { exceedsScratch } from '../../../../machines/advice/container.ts';
 import type { BackupHealthReport, SnapshotReport } from '../../../../machines/status-report.ts';
 import { type BackupVerdict, type FailedCheck, unknown } from '../../../../machines/verdict.ts';
 
-export type RestoreTests = Pick<SnapshotReport, 'proof' | 'proofOverdue'> &
-  Partial<Pick<SnapshotReport, 'proofFault'>>;
+export type RestoreTests = Pick<SnapshotReport, 'proof' | 'proofOverdue' | 'proofSkipped'>;
 
 /** Also works on the report of an earlier version, which has no verdicts. */
 export function backupVerdict(health: BackupHealthReport, tests: RestoreTests): BackupVerdict {
@@ -24,11 +22,11 @@ export function backupVerdict(health: BackupHealthReport, tests: RestoreTests): 
 export function restoreTestProblem({
   proof,
   proofOverdue,
-  proofFault,
+  proofSkipped,
 }: RestoreTests): string | null {
   if (proof?.outcome === 'failed') return 'the last restore test failed';
   // A test that never fits would stop the heartbeat for good, and so hide a later outage.
-  return proofOverdue && !exceedsScratch(proofFault) ? 'a restore test is overdue' : null;
+  return proofOverdue && !proofSkipped ? 'a restore test is overdue' : null;
 }
 
 /** S24: an unknown backup is not healthy, and neither is an empty or a missing one. */

@@ -83,6 +83,7 @@ export function snapshotReport(
     },
     proof: restoreTest,
     proofFault: proofFault?.message ?? null,
+    ...(proofFault?.code === 'E2D_SCRATCH_FULL' && { proofSkipped: true }),
     intervalMs: changeLogIsSufficient(snapshot.context)
       ? (fullIntervalMs ?? intervalMs)
       : intervalMs,

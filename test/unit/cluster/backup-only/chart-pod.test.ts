@@ -2,8 +2,6 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { exceedsScratch } from '../../../../machines/advice/container.ts';
-import { findingText } from '../../../../machines/preflight/finding.ts';
 import { locateEtcd } from '../../../../src/adapters/etcd/binaries/locate.ts';
 import { probeDiskSpace } from '../../../../src/base/preflight/disk-space.ts';
 import { secretsWarning } from '../../../../src/cluster/backup/reports/secrets-warning.ts';
@@ -36,7 +34,8 @@ test.each([
 ])('only the limit is blamed on scratch.size: %s', async (_, name, value, isBlamed) => {
   vi.stubEnv(name, value);
   const findings = await probeDiskSpace({ directory, bytes: 2 ** 64, operation: 'x' });
-  expect(findings.map(findingText).map(exceedsScratch)).toEqual([isBlamed]);
+  expect(findings.map(({ remedy }) => remedy.includes('scratch.size'))).toEqual([isBlamed]);
+  expect(findings[0]?.code).toBe(isBlamed ? 'E2D_SCRATCH_FULL' : 'E2D_DISK_FULL');
 });
 
 async function cacheWith(name: string, version: string): Promise<string> {

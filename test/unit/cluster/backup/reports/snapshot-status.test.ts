@@ -145,17 +145,21 @@ describe('an operator is warned', () => {
   });
 
   test.each([
-    ['Not enough disk space. Raise the Helm value scratch.size.', null],
-    ['The disk is full. Raise the Helm value scratch.size.', 'a restore test is overdue'],
-    ['Not enough disk space. Enlarge the disk.', 'a restore test is overdue'],
-  ])('of an overdue test without space: %s', (message, problem) => {
+    ['Not enough disk space. Raise the Helm value scratch.size.', 'E2D_SCRATCH_FULL', null],
+    [
+      'The disk is full. Raise the Helm value scratch.size.',
+      'E2D_DISK_FULL',
+      'a restore test is overdue',
+    ],
+    ['Not enough disk space. Enlarge the disk.', 'E2D_DISK_FULL', 'a restore test is overdue'],
+  ])('of an overdue test without space: %s', (message, code, problem) => {
     const run = leaderTakingSnapshot();
     const attempt = () =>
       run.elapse('proofPause').done('readProofs', { latest: null, ageMs: null, newestId: 's-900' });
     const report = () =>
       snapshotReport(run.snapshot, clock(0), { storeAges: { untestedMs: 3 * day } }) ??
       expect.unreachable();
-    attempt().fails('proveSnapshot', 'E2D_DISK_FULL', message);
+    attempt().fails('proveSnapshot', code, message);
     expect(snapshotWarnings(report())).toEqual([
       expect.stringMatching(/^no restore test has finished .*\(24h\)$/),
       `cannot run a restore test: ${message}`,
