@@ -71,6 +71,7 @@ describe('joining members of other etcd versions (S23)', () => {
     ['3.6.14', clusterOf('3.4.0', '3.4.31'), /3\.5 first/],
   ])('%s does not join %j', (own, cluster, why) => {
     const conflict = versionConflictWithCluster(own, cluster);
+    expect(conflict).not.toBeNull();
     expect(conflict && sayOn()`${conflict.sentence}; ${conflict.remedy}`).toMatch(why);
   });
 
