@@ -1,7 +1,6 @@
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isListedAsEncrypted } from '../../../machines/backup/encryption.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import { ownDataId } from '../../../machines/backup/snapshot-id.ts';
 import { jumpsBeyond } from '../../../machines/backup/stored-lineage.ts';
@@ -15,6 +14,7 @@ import { parseRestoreRequest } from '../backup/change-log/point-names.ts';
 import { ByteCounter } from '../backup/formats/byte-counter.ts';
 import { BackupReader, type RestoreRequester } from '../backup/listing/backup-reader.ts';
 import type { SnapshotSelection } from '../backup/listing/read-store.ts';
+import { hasUnencryptedId } from '../backup/listing/unencrypted-backups.ts';
 import { chooseFromListing, fetchPinned, findUsableSnapshot } from './choose-from-listing.ts';
 import { type FetchDeps, fetchIntoStaging } from './fetch-into-staging.ts';
 import type { ChosenSnapshot } from './host.ts';
@@ -58,15 +58,10 @@ export async function chooseFromStore(
 }
 
 /** S34: a request for an encrypted snapshot must not fall back to an unencrypted one. */
-function namesUnencrypted(
-  order: OperatorRestoreRequest | null,
-  { listing }: BackupReader,
-): boolean {
+function namesUnencrypted(order: OperatorRestoreRequest | null, backup: BackupReader): boolean {
   if (!order?.snapshotId || order.requiresEncryption) return false;
   try {
-    const request = parseRestoreRequest(order.snapshotId, listing.entries);
-    const id = request.kind === 'snapshot' ? request.id : request.from;
-    return listing.entries.some((entry) => entry.id === id && !isListedAsEncrypted(entry));
+    return hasUnencryptedId(parseRestoreRequest(order.snapshotId, backup.listing.entries), backup);
   } catch {
     // `chooseFromListing` reports the unknown name, together with a point that works.
     return false;

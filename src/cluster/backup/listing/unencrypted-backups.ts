@@ -55,6 +55,12 @@ export async function distrustUnencrypted(
   };
 }
 
+/** S34: tells whether a request names a snapshot that is not listed as encrypted. */
+export function hasUnencryptedId(request: RestoreRequest, { listing }: BackupReader): boolean {
+  const id = request.kind === 'snapshot' ? request.id : request.from;
+  return listing.entries.some((entry) => entry.id === id && !isListedAsEncrypted(entry));
+}
+
 interface PlannedRequest {
   readonly command: 'restore' | 'recover';
   readonly request: RestoreRequest;
@@ -67,9 +73,7 @@ export async function unnamedBackupError(
   backup: BackupReader,
   { command, request, seeker }: PlannedRequest,
 ): Promise<UnencryptedBackupError | undefined> {
-  const id = request.kind === 'snapshot' ? request.id : request.from;
-  const isNamed = backup.listing.entries.some((one) => one.id === id && !isListedAsEncrypted(one));
-  if (!backup.requiresEncryption || isNamed) return undefined;
+  if (!backup.requiresEncryption || hasUnencryptedId(request, backup)) return undefined;
   const unencrypted = await unencryptedPointOf(outcome, backup, seeker);
   if (unencrypted === null) return undefined;
   const commandFor = (name: string) =>

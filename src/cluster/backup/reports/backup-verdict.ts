@@ -25,7 +25,7 @@ export function restoreTestProblem({
   proofSkipped,
 }: RestoreTests): string | null {
   if (proof?.outcome === 'failed') return 'the last restore test failed';
-  // A test that never fits would stop the heartbeat for good, and so hide a later outage.
+  // A test that never fits would stop the heartbeat permanently, which hides later outages.
   return proofOverdue && !proofSkipped ? 'a restore test is overdue' : null;
 }
 
