@@ -185,7 +185,7 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
   E2D_OBJECT_NAME: {
     exit: 2,
     sentence: 'The name matches no Kubernetes object in the backup, or more than one.',
-    remedy: 'Pass one of the listed candidates, or the etcd key of the object.',
+    remedy: 'Pass one of the listed candidates.',
   },
   E2D_KUBERNETES_SERVICE: {
     exit: 1,
