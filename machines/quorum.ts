@@ -15,6 +15,15 @@ export function votersOf(members: readonly Member[]): readonly Member[] {
   return members.filter((member) => !member.learner);
 }
 
+/** S22: a clone of a cluster has the same IDs, but rarely the same leader in the same term. */
+export function haveSameLeader(first: MemberStatus, second: MemberStatus): boolean {
+  return (
+    first.clusterId === second.clusterId &&
+    first.leaderId === second.leaderId &&
+    first.raftTerm === second.raftTerm
+  );
+}
+
 export function learnersOf(members: readonly Member[]): readonly Member[] {
   return members.filter((member) => member.learner);
 }

@@ -1,4 +1,5 @@
 import type { MemberStatus } from '../../../machines/facts.ts';
+import { haveSameLeader } from '../../../machines/quorum.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import type { EtcdCluster } from '../../cluster/membership/transfer-leadership.ts';
 
@@ -13,7 +14,7 @@ export async function reachMembers(
   { endpoints, givenUrls }: Pick<EtcdCluster, 'endpoints'> & { givenUrls: readonly string[] },
   signal: AbortSignal,
 ): Promise<{ members: (ReachedMember | null)[]; memberNames: string[] }> {
-  const { memberId, clusterId, leaderId, raftTerm } = own.status;
+  const { memberId, leaderId } = own.status;
   const list = await own.endpoint.memberList({ signal, linearizable: false }).catch(() => null);
   if (list === null) return { members: [null], memberNames: [] };
   const voters = list.members.filter(({ learner }) => !learner);
@@ -25,12 +26,7 @@ export async function reachMembers(
   const probe = async (url: string): Promise<ReachedMember | null> => {
     const endpoint = endpoints.at(url);
     const status = await endpoint.status({ signal });
-    // A clone has the same IDs, but rarely the same leader in the same term.
-    const isSame =
-      status.clusterId === clusterId &&
-      status.leaderId === leaderId &&
-      status.raftTerm === raftTerm;
-    return isSame ? { endpoint, status } : null;
+    return haveSameLeader(status, own.status) ? { endpoint, status } : null;
   };
   const urls = [...new Set([...givenUrls, ...others.flatMap(({ clientUrls }) => clientUrls)])];
   const reached = [own, ...(await Promise.all(urls.map((url) => probe(url).catch(() => null))))];

@@ -1,5 +1,6 @@
 import type { SourceReading } from '../../../machines/backup-only/facts.ts';
 import type { ClusterId, Member, MemberStatus } from '../../../machines/facts.ts';
+import { haveSameLeader } from '../../../machines/quorum.ts';
 import { EtcdError, toEtcdError } from '../../adapters/etcd/client/etcd-error.ts';
 import type { PinnedEndpoint } from '../../adapters/etcd/client/pinned-endpoint.ts';
 import type { Timers } from '../../base/clock/clock.ts';
@@ -124,7 +125,7 @@ async function preferFollower(
   { urls, clock, dial, timers }: SourceAccess,
   signal: AbortSignal,
 ): Promise<OpenSource> {
-  const { clusterId, memberId, leaderId, raftTerm } = source.status;
+  const { memberId, leaderId } = source.status;
   if (memberId !== leaderId || urls.length === 0) return source;
   const limit = deadline(followerTimeoutMs, signal, timers);
   const dialed = await Promise.all(urls.map((url) => dial(url).catch(() => null)));
@@ -132,11 +133,7 @@ async function preferFollower(
   const followers = endpoints.map(async (endpoint) => {
     const check = await checkSource(endpoint, clock, limit);
     const { status, denial } = check;
-    // S22: a clone has the same IDs, but rarely the same leader in the same term.
-    const follows =
-      status.clusterId === clusterId &&
-      status.leaderId === leaderId &&
-      status.raftTerm === raftTerm;
+    const follows = haveSameLeader(status, source.status);
     if (follows && status.memberId !== leaderId && denial === null) return { endpoint, ...check };
     throw new Error(`${endpoint.url} is no follower of ${source.endpoint.url}`);
   });
