@@ -95,6 +95,8 @@ export async function openBucket(location: S3Location, settings: S3Settings): Pr
   const isRenewed = credentials instanceof RenewingCredentials;
   const endpoint = settings.endpoint ?? location.endpoint;
   const connection = { connectionTimeout: CONNECT_TIMEOUT_MS, ...(await agentsFor(settings)) };
+  const handlerWith = (socketTimeout: number) =>
+    new S3({ region, requestHandler: { ...connection, socketTimeout } }).config.requestHandler;
   const s3 = new S3({
     region,
     credentials: isRenewed
@@ -110,10 +112,8 @@ export async function openBucket(location: S3Location, settings: S3Settings): Pr
     responseChecksumValidation: 'WHEN_REQUIRED',
     // `Expect: 100-continue` would open a new connection for every part.
     expectContinueHeader: false,
-    requestHandler: { ...connection, socketTimeout: IDLE_TIMEOUT_MS },
+    requestHandler: handlerByBodySize(handlerWith),
   });
-  const requestHandler = { ...connection, socketTimeout: largeBodyTimeoutMs };
-  sendLargeBodiesThrough(() => new S3({ region, requestHandler }).config.requestHandler, s3);
   reduceResponses(s3);
   signWithoutBody(s3);
   trackPermissions(s3, region);
@@ -124,18 +124,19 @@ export async function openBucket(location: S3Location, settings: S3Settings): Pr
 type RequestHandler = S3['config']['requestHandler'];
 
 /** The SDK has one idle timeout for each HTTP handler, so a longer one needs a second handler. */
-function sendLargeBodiesThrough(create: () => RequestHandler, { config }: S3): void {
-  const usual = config.requestHandler;
-  const [handle, destroy] = [usual.handle.bind(usual), usual.destroy?.bind(usual)];
+function handlerByBodySize(handlerWith: (idleMs: number) => RequestHandler): RequestHandler {
+  const usual = handlerWith(IDLE_TIMEOUT_MS);
   let patient: RequestHandler | undefined;
-  usual.handle = (request, options) => {
-    if (!isLargeBody(request.body)) return handle(request, options);
-    patient ??= create();
-    return patient.handle(request, options);
-  };
-  usual.destroy = () => {
-    destroy?.();
-    patient?.destroy?.();
+  return {
+    handle(request, options) {
+      if (!isLargeBody(request.body)) return usual.handle(request, options);
+      patient ??= handlerWith(largeBodyTimeoutMs);
+      return patient.handle(request, options);
+    },
+    destroy() {
+      usual.destroy?.();
+      patient?.destroy?.();
+    },
   };
 }
 
