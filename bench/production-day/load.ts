@@ -12,6 +12,7 @@ import {
 } from '../../src/adapters/etcd/client/grpc-over-http2.ts';
 import { decodeMessage } from '../../src/adapters/etcd/client/messages.ts';
 import { type Field, message } from '../../src/adapters/etcd/data-dir/protobuf.ts';
+import { textOf } from '../../src/base/errors/e2d-error.ts';
 import { waitUntil } from '../../test/support/wait-until.ts';
 import { withinMs } from '../plain-cluster.ts';
 import { keyAt, newValue } from './database.ts';
@@ -21,6 +22,9 @@ import type { Side } from './side.ts';
 const writesPerEvent = 10;
 const writesPerLease = 300;
 const leaseSeconds = 20;
+/** The first compaction is early, so that the steady phase has one. */
+const firstCompactionMs = 15_000;
+const compactionIntervalMs = 60_000;
 
 /**
  * Starts writes at a fixed rate, without waiting for earlier ones, so a stall counts for every
@@ -35,6 +39,8 @@ export class Load {
   readonly #keyCount: number;
   #lease: Promise<string | null> = Promise.resolve(null);
   #timer: NodeJS.Timeout | undefined;
+  #compactionTimer: NodeJS.Timeout | undefined;
+  #compactions = 0;
   #started = 0;
   #isClosed = false;
 
@@ -58,6 +64,7 @@ export class Load {
       const due = (rate * (performance.now() - startedAtMs)) / 1_000;
       while (this.#started < due) void this.#write(this.#started++);
     }, 1_000 / rate);
+    this.#compactAfter(firstCompactionMs, 0);
   }
 
   /** The age of the oldest acknowledged write after this revision. */
@@ -66,26 +73,46 @@ export class Load {
     return oldest === undefined ? 0 : performance.now() - oldest.atMs;
   }
 
-  /** Discards the history from before this load. */
-  async compact(): Promise<void> {
-    const first = await waitUntil(() => this.#writes[0], { what: 'a write succeeds', withinMs });
-    await this.#endpoints[0]?.compact(first.revision, { timeoutMs: withinMs });
-  }
-
   async finish(): Promise<Figures> {
-    clearInterval(this.#timer);
+    this.#stopTimers();
     const what = 'all writes are acknowledged';
     await waitUntil(() => this.#writes.length === this.#started, { what, withinMs });
     const times = this.#writes.map(({ tookMs }) => tookMs).sort((left, right) => left - right);
     const p99Ms = times[Math.floor(0.99 * times.length)] ?? 0;
-    return { writes: times.length, longestMs: largest(times), p99Ms };
+    return {
+      writes: times.length,
+      compactions: this.#compactions,
+      longestMs: largest(times),
+      p99Ms,
+    };
   }
 
   close(): void {
     this.#isClosed = true;
-    clearInterval(this.#timer);
+    this.#stopTimers();
     for (const endpoint of this.#endpoints) endpoint.close();
     for (const session of this.#sessions.values()) session.destroy();
+  }
+
+  #stopTimers(): void {
+    clearInterval(this.#timer);
+    clearTimeout(this.#compactionTimer);
+  }
+
+  /** Like Kubernetes, each compaction discards what was written before the previous one. */
+  #compactAfter(delayMs: number, firstKeptWrite: number): void {
+    this.#compactionTimer = setTimeout(async () => {
+      this.#compactAfter(compactionIntervalMs, this.#writes.length);
+      const revision = this.#writes[firstKeptWrite]?.revision;
+      const endpoint = this.#endpoints.find((candidate) => !this.#down.has(candidate));
+      if (revision === undefined || endpoint === undefined) return;
+      try {
+        await endpoint.compact(revision, { timeoutMs: withinMs });
+        this.#compactions += 1;
+      } catch (error) {
+        if (!this.#isClosed) console.error(`A compaction failed: ${textOf(error)}`);
+      }
+    }, delayMs);
   }
 
   async #write(index: number): Promise<void> {

@@ -34,10 +34,9 @@ const timed =
 const phases: Readonly<Record<Result['phase'], Phase>> = {
   snapshot: timed('snapshot'),
   steady: (side, options) =>
-    underLoad(side, options, async (load, signal) => {
+    underLoad(side, options, async (signal) => {
       side.watch?.(signal);
-      const lengthMs = 1_000 * options.seconds;
-      await Promise.all([pause(lengthMs), pause(lengthMs / 2).then(() => load.compact())]);
+      await pause(1_000 * options.seconds);
       return {};
     }),
   'restore-test': timed('testRestore'),
@@ -88,13 +87,13 @@ export async function measurePhase(
 async function underLoad(
   side: Side,
   { megabytes, rate }: Options,
-  event: (load: Load, signal: AbortSignal) => Promise<Figures>,
+  event: (signal: AbortSignal) => Promise<Figures>,
 ): Promise<Figures> {
   const [load, ended] = [new Load(side, keyCountOf(megabytes)), new AbortController()];
   try {
     await load.start(rate);
     const lag = hasE2d(side) ? longestLagSeconds(side, load, ended.signal) : null;
-    const figures = await event(load, ended.signal);
+    const figures = await event(ended.signal);
     await pause(1_000);
     const writes = await load.finish();
     if (lag === null) return { ...figures, ...writes };

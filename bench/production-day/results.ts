@@ -23,6 +23,7 @@ export const figureTitles = {
   longestMs: 'Longest write, ms',
   p99Ms: '99th percentile of writes, ms',
   writes: 'Writes',
+  compactions: 'Compactions',
   lagSeconds: 'Longest lag of the backup, s',
   afterwardsSeconds: 'Comparisons and snapshots afterwards, s',
   peakMb: 'Peak memory of e2d, MB',
