@@ -1,9 +1,16 @@
+import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http2';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { performance } from 'node:perf_hooks';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { loadValues } from '../../../../src/base/config/load-config.ts';
 import type { Invocation } from '../../../../src/cli/command.ts';
-import { nodeConfigOf, resolveEtcdAccess } from '../../../../src/cli/etcd/own-cluster.ts';
+import {
+  nodeConfigOf,
+  resolveEtcdAccess,
+  withOwnCluster,
+} from '../../../../src/cli/etcd/own-cluster.ts';
 import { findCommand } from '../../../../src/cli/run-cli.ts';
 import { CertificateAuthority } from '../../../support/certificates.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
@@ -46,6 +53,31 @@ test('a client certificate without the CA is refused', async () => {
 test('a command that needs the whole configuration still needs all certificates', async () => {
   const call = await showWith('ca-cert', 'client-cert', 'client-key');
   await expect(nodeConfigOf(...call)).rejects.toThrow('also needs --server-cert');
+});
+
+test('S17: e2d usage asks again if it was too busy to get an answer in time', async () => {
+  const load = vi.spyOn(performance, 'eventLoopUtilization');
+  load.mockReturnValue({ idle: 0, active: 0, utilization: 0.9 });
+  let requests = 0;
+  const server = createServer().on('stream', (stream) => {
+    stream.on('error', () => undefined);
+    if (++requests === 1) return;
+    const refusal = { 'grpc-status': 9, 'grpc-message': 'the second answer' };
+    stream.respond({ 'content-type': 'application/grpc', ...refusal }, { endStream: true });
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => {
+    load.mockRestore();
+    server.close();
+  });
+  const address = `127.0.0.1:${server.address().port}`;
+  const flags = commandLine({ 'data-dir': temporaryDirectory('own'), 'client-addr': address });
+  const machine = environment({});
+  const values = await loadValues({ help: '', flags }, machine);
+  const invocation = { command: findCommand(['usage']), flags } as Invocation;
+  const session = { values, environment: machine, signal: new AbortController().signal };
+  const asking = withOwnCluster(invocation, session, ({ own }) => own.status({ timeoutMs: 1_500 }));
+  await expect(asking).rejects.toThrow('the second answer');
 });
 
 describe('S22: without a running e2d', () => {

@@ -1,14 +1,16 @@
 import { cp, rename } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { StoredRevision } from '../../../../../machines/backup/change-log-segments.ts';
 import type { ObjectStore } from '../../../../../src/adapters/object-stores/object-store.ts';
 import { E2dError } from '../../../../../src/base/errors/e2d-error.ts';
+import { startDelayingProxy } from '../../../../support/delaying-proxy.ts';
 import { waitUntilEtcdHealthy } from '../../../../support/etcd-launcher.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 import { waitUntil } from '../../../../support/wait-until.ts';
 import { expectChangesLeadTo } from './expect-changes.ts';
 import { FollowedEtcd, type FollowingNode } from './followed.ts';
+import { longTimeoutEndpoint } from './patient-endpoint.ts';
 
 let directory: string;
 let etcd: FollowedEtcd;
@@ -120,19 +122,25 @@ test('a writer that sees a stale listing stores some changes again without confl
   expect(late.problems).toEqual([]);
 });
 
-test('a lease for each write costs concurrent queries, and its end costs none', async () => {
+test('at a distance, a lease for each write costs concurrent queries, and its end costs none', async () => {
   etcd.stopNodes();
+  const proxy = await startDelayingProxy(etcd.endpoint.url, 10);
+  const distant = longTimeoutEndpoint(proxy.url);
+  onTestFinished(() => {
+    distant.close();
+    proxy.stop();
+  });
   const queries = { all: 0, open: 0, mostOpen: 0 };
   const grantedTime = async (id: string) => {
     queries.all += 1;
     queries.open += 1;
     queries.mostOpen = Math.max(queries.mostOpen, queries.open);
     await written;
-    return etcd.endpoint.grantedTime(id).finally(() => {
+    return distant.grantedTime(id).finally(() => {
       queries.open -= 1;
     });
   };
-  const node = await etcd.node({ endpoint: { ...etcd.endpoint, grantedTime } });
+  const node = await etcd.node({ endpoint: { ...distant, grantedTime } });
   await waitFor('the node follows', () => node.updates.length > 0);
   const writes = Array.from({ length: 100 }, async (_, at) => {
     const id = await etcd.endpoint.grantLease(600 + at);
