@@ -1,4 +1,5 @@
 /** Records the transcripts of the README and the manual's first page from real runs. */
+import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
@@ -52,6 +53,11 @@ const transcripts: Record<string, string> = {
 };
 const block = /(?<=npm run transcripts: ([\w-]+) -->\n\n```text\n).*?(?=```)/gs;
 for (const page of ['README.md', 'docs/README.md']) {
-  const text = readProjectFile(page).replace(block, (_, name) => transcripts[name]);
+  const names = [];
+  const text = readProjectFile(page).replace(block, (_, name) => {
+    names.push(name);
+    return transcripts[name];
+  });
+  assert.deepEqual(names, Object.keys(transcripts), `${page} must have each transcript once.`);
   writeFileSync(projectDirectory + page, text);
 }
