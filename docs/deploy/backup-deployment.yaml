@@ -39,7 +39,7 @@ spec:
           readinessProbe:
             httpGet: { path: /readyz, port: http }
           resources:
-            requests: { cpu: 50m, memory: 256Mi }
+            requests: { cpu: 50m, memory: 384Mi }
           securityContext:
             runAsNonRoot: true
             runAsUser: 1000

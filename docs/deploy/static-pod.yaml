@@ -65,7 +65,7 @@ spec:
         periodSeconds: 10
         timeoutSeconds: 5
       resources:
-        requests: { cpu: 100m, memory: 256Mi }
+        requests: { cpu: 100m, memory: 512Mi }
       securityContext:
         allowPrivilegeEscalation: false
         readOnlyRootFilesystem: true
