@@ -86,7 +86,8 @@ export const commands: readonly Command[] = [
       check: option(toggle, {
         help:
           'print a short verdict; exit with 0 if healthy, 1 if degraded, or 3 if there is no ' +
-          'quorum or this node is not serving or not responding; ignores backup health',
+          'quorum or this node is not serving or not responding; backup health counts only ' +
+          'for e2d backup',
       }),
       wait: option(toggleWith('healthy'), {
         help: 'like --check, but wait until healthy, for at most 5m or --timeout',
