@@ -230,13 +230,13 @@ describe.skipIf(partitionBlocker() !== null)(
   () => {
     test('the tutorial starts three nodes, replaces a lost disk and restores a key', async () => {
       const output = await run([
-        // As in an interactive shell. The alias then starts a process, like an installed e2d.
+        // Unlike the machine's shell function, the alias starts a process, like an installed e2d.
         'shopt -s expand_aliases',
-        printed('docs/tutorial.md: Prepare'),
-        // The other blocks must not depend on the checkout.
+        `alias e2d='node "$main"'`,
+        // The blocks must not depend on the checkout.
         'cd /var/lib',
         // The machine has no network.
-        printed('docs/tutorial.md: Prepare, 2').replace('e2d etcd install\n', ''),
+        printed('docs/tutorial.md: Prepare').replace('e2d etcd install\n', ''),
         printed('docs/tutorial.md: Start three nodes'),
         printed('docs/tutorial.md: Start three nodes, 2'),
         printed('docs/tutorial.md: Lose a disk'),
