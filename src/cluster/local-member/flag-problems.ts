@@ -40,7 +40,7 @@ const allowsOnly = (flag: string, who: string): FlagRule => ({
   remedy: 'Make sure that the certificates of new nodes, and renewed ones, have an allowed name.',
 });
 
-/** The flags with values that get in e2d's way. docs/operations/etcd-flags.md lists all flags. */
+/** The flags with values that get in e2d's way. docs/reference/etcd-flags.md lists all flags. */
 export const flagRules: readonly FlagRule[] = [
   ...Object.entries(minimums).map(
     ([flag, minimum]): FlagRule => ({

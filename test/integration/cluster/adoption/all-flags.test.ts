@@ -10,7 +10,7 @@ import { flagRules } from '../../../../src/cluster/local-member/flag-problems.ts
 import { cacheDir, etcdVersions } from '../../../support/etcd-versions.ts';
 
 const page = readFileSync(
-  join(import.meta.dirname, '../../../../docs/operations/etcd-flags.md'),
+  join(import.meta.dirname, '../../../../docs/reference/etcd-flags.md'),
   'utf8',
 );
 
