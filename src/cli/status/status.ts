@@ -63,7 +63,7 @@ async function checkHealth(invocation: Invocation): Promise<number> {
   const isWait = isOn('wait', invocation);
   const isLimited = flags.given.some(({ option }) => option === 'timeout');
   const untilMs = systemClock.nowMs() + (isLimited ? timeoutMs : waitMs.atMost);
-  let lastExit: number | null = null;
+  let lastStage: string | null = null;
   for (;;) {
     const found = await askStatus(node, { timeoutMs }).catch(expectTransient);
     const exit = found instanceof E2dError ? exitCodeOf.down : exitCodeOf[healthOf(found)];
@@ -72,12 +72,18 @@ async function checkHealth(invocation: Invocation): Promise<number> {
       else show(found, invocation, renderHealth);
       return exit;
     }
-    // Print progress at the start, and whenever the health changes.
     const progress = found instanceof E2dError ? found.message : renderProgress(found);
-    if (exit !== lastExit) terminal.err(`Waiting: ${progress}\n`);
-    lastExit = exit;
+    const stage = stageOf(found);
+    if (stage !== lastStage) terminal.err(`Waiting: ${progress}\n`);
+    lastStage = stage;
     await pause(waitMs.betweenChecks);
   }
+}
+
+/** Changes when the reason to wait does. The messages also change with every age in them. */
+function stageOf(found: StatusReport | E2dError): string {
+  if (found instanceof E2dError) return found.code;
+  return [healthOf(found), found.waitingFor?.rule, found.needsOperator].join();
 }
 
 /** A node that does not answer yet may be about to start. */
