@@ -51,7 +51,7 @@ const transcripts: Record<string, string> = {
   namespace: await restoreNamespace(),
   'lost-disk': await loseDisk(),
 };
-const block = /(?<=npm run transcripts: ([\w-]+) -->\n\n```text\n).*?(?=```)/gs;
+const block = /(?<=npm run transcripts: ([\w-]+) -->\n\n```console\n).*?(?=```)/gs;
 for (const page of ['README.md', 'docs/README.md']) {
   const names = [];
   const text = readProjectFile(page).replace(block, (_, name) => {
