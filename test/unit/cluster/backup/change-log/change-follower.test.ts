@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { EtcdEndpoint } from '../../../../../src/adapters/etcd/client/endpoint.ts';
+import { EtcdError } from '../../../../../src/adapters/etcd/client/etcd-error.ts';
 import type {
   WatchedEvent,
   WatchResponse,
@@ -56,22 +57,31 @@ const largePut = (revision: number): WatchedEvent => ({
 });
 
 const clockStep = watchResponse([]);
+const longPause = watchResponse([]);
+/** After this response, etcd has compacted every revision. */
+const compaction = watchResponse([]);
 
 /** Runs the follower once for each list of responses. Each watch fails after its last response. */
-async function follow(...watches: (readonly WatchResponse[])[]) {
+async function follow(watches: (readonly WatchResponse[])[], version = '3.6.0') {
   const directory = temporaryDirectory('follower');
   const spool = new ChangeSpool(segmentFilesIn(directory));
   await spool.files.clear();
   const asked: number[] = [];
   const remaining = [...watches];
-  let offsetMs = 0;
-  const clock = { ...systemClock, wallTime: () => new Date(Date.now() + offsetMs) };
+  let [offsetMs, pausedMs, isCompacted] = [0, 0, false];
+  const clock = {
+    ...systemClock,
+    nowMs: () => systemClock.nowMs() + pausedMs,
+    wallTime: () => new Date(Date.now() + offsetMs + pausedMs),
+  };
   const watch: EtcdEndpoint['watch'] = async ({ from }) => {
     asked.push(from);
     const responses = remaining.shift() ?? [];
     return (async function* () {
       for (const response of responses) {
         if (response === clockStep) offsetMs += 3_600_000;
+        if (response === longPause) pausedMs += 60_000;
+        if (response === compaction) isCompacted = true;
         yield response;
       }
       throw new Error('it broke off');
@@ -85,11 +95,15 @@ async function follow(...watches: (readonly WatchResponse[])[]) {
     return 9;
   };
   const linearizableRead = async () => undefined;
-  const status = async () => ({ version: '3.6.0' }) as Awaited<ReturnType<EtcdEndpoint['status']>>;
-  const endpoint = scriptedEndpoint('http://a', { watch, grantedTime, linearizableRead, status });
+  const serializableRead = async () => {
+    if (isCompacted) throw new EtcdError('compacted', 'The revision was compacted.');
+  };
+  const status = async () => ({ version, revision: 20 });
+  const calls = { watch, grantedTime, linearizableRead, serializableRead, status };
+  const endpoint = scriptedEndpoint('http://a', calls);
   const log = startOfEmptyLog({ start, key: null, usersMark: undefined, takenAtMs: 0 });
   // The read of the digests never ends here. `digests/writer.test.ts` covers its results.
-  const reader = { runOf: () => null, read: () => new Promise(() => undefined) };
+  const reader = { runOf: () => null, read: () => new Promise(() => undefined), cancel() {} };
   const verifier = new LogVerifier(
     { endpoint, clock, reader, records: { add() {} } } as never,
     log,
@@ -158,7 +172,17 @@ test.each<[string, WatchResponse[][], object]>([
     { segments: ['11-11'], ended: ['revision 13 came after 11: changes were missed'] },
   ],
 ])('a follower %s', async (_, watches, expected) => {
-  expect(await follow(...watches)).toMatchObject(expected);
+  expect(await follow(watches)).toMatchObject(expected);
+});
+
+test('S30: a backlog that may lack deletions does not cost the changes of a long outage', async () => {
+  const live = (revision: number) => watchResponse([revision], { revision });
+  const backlog = watchResponse([15, 16], { revision: 20 });
+  const watch = [watchResponse([11, 12]), live(13), longPause, live(14), compaction, backlog];
+  expect(await follow([watch], '3.5.17')).toMatchObject({
+    segments: ['11-14'],
+    ended: [expect.stringContaining('compacted')],
+  });
 });
 
 test('queries etcd’s users only if the raft log suggests a change, and rate-limits that', async () => {
