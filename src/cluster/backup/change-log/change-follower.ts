@@ -21,8 +21,8 @@ import { RunningHash } from './segments/running-hash.ts';
 const maxSegmentBytes = 8 * 1024 * 1024;
 /** How long the last segment before a stop waits for its digests. */
 const comparisonGraceMs = 1_000;
-/** A segment that has been open for this long gets no revisions that may lack deletions. */
-const longOpenMs = 30_000;
+/** A segment that is overdue by this long gets no revisions that may lack deletions. */
+const overdueMs = 30_000;
 
 export interface FollowerDeps {
   readonly endpoint: LogSource;
@@ -55,7 +55,7 @@ export class ChangeFollower {
   #seenMs: number;
   #hash: RunningHash;
   #open: OpenFile | null = null;
-  #openedAtMs = 0;
+  #dueAtMs = 0;
   /** True if the segment must be closed as soon as its last revision is complete. */
   #isCloseDue = false;
   /** True while more events of the last revision may come. */
@@ -257,7 +257,7 @@ export class ChangeFollower {
     const isReadBack = revision > next || next <= this.#newestHeaderRevision;
     if (this.#uncheckedRevision === null && (isReadBack || next <= this.#times.newest)) {
       // S30: a failed check discards the open segment, which can hold a whole outage of the store.
-      if (this.#deps.clock.nowMs() - this.#openedAtMs >= longOpenMs) await this.#close(signal);
+      if (this.#deps.clock.nowMs() - this.#dueAtMs >= overdueMs) await this.#close(signal);
       this.#uncheckedRevision = next;
     }
     if (isReadBack || next >= this.#times.newest) await this.#ruleOutLostDeletions(signal);
@@ -297,7 +297,7 @@ export class ChangeFollower {
   async #openSegment(signal: AbortSignal, abort: (error: unknown) => void): Promise<OpenFile> {
     this.#requireNoLostSegment();
     const open = await this.#deps.spool.files.begin(this.#log.start, this.#hash);
-    this.#openedAtMs = this.#deps.clock.nowMs();
+    this.#dueAtMs = this.#deps.clock.nowMs() + this.#deps.delayMs;
     this.#closeLater(open, signal).catch(abort);
     return open;
   }

@@ -57,7 +57,7 @@ const largePut = (revision: number): WatchedEvent => ({
 });
 
 const clockStep = watchResponse([]);
-const longPause = watchResponse([]);
+const oneDelay = watchResponse([]);
 /** After this response, etcd has compacted every revision. */
 const compaction = watchResponse([]);
 
@@ -80,7 +80,7 @@ async function follow(watches: (readonly WatchResponse[])[], version = '3.6.0') 
     return (async function* () {
       for (const response of responses) {
         if (response === clockStep) offsetMs += 3_600_000;
-        if (response === longPause) pausedMs += 60_000;
+        if (response === oneDelay) pausedMs += 60_000;
         if (response === compaction) isCompacted = true;
         yield response;
       }
@@ -175,14 +175,19 @@ test.each<[string, WatchResponse[][], object]>([
   expect(await follow(watches)).toMatchObject(expected);
 });
 
+const backlog = watchResponse([13, 14], { revision: 20 });
+
 test('S30: a backlog that may lack deletions does not cost the changes of a long outage', async () => {
-  const live = (revision: number) => watchResponse([revision], { revision });
-  const backlog = watchResponse([15, 16], { revision: 20 });
-  const watch = [watchResponse([11, 12]), live(13), longPause, live(14), compaction, backlog];
+  const watch = [watchResponse([11, 12]), oneDelay, oneDelay, compaction, backlog];
   expect(await follow([watch], '3.5.17')).toMatchObject({
-    segments: ['11-14'],
+    segments: ['11-12'],
     ended: [expect.stringContaining('compacted')],
   });
+});
+
+test('such a backlog adds no segment within the delay', async () => {
+  const watch = [watchResponse([11, 12]), oneDelay, backlog];
+  expect(await follow([watch], '3.5.17')).toMatchObject({ segments: ['11-14'] });
 });
 
 test('queries etcd’s users only if the raft log suggests a change, and rate-limits that', async () => {
