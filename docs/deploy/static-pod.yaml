@@ -1,4 +1,5 @@
-# Replaces kubeadm's etcd, which has no automatic recovery. docs/kubernetes.md has the steps.
+# Replaces kubeadm's etcd, which has no automatic recovery. For the steps, see
+# docs/migration/kubeadm-static-pod.md.
 # Replace IMAGE with the name of e2d's image. A release's copy of this file already has it.
 # Replace the 10.0.0.x addresses with those of the control plane machines, CLIENT_URL with this
 # machine's --advertise-client-urls, and BUCKET with your bucket name.

@@ -10,7 +10,8 @@ const byOutageTest = 'test/pods/chart-outages.test.ts runs it';
 const repeatsGuide = 'repeats the first command of a guide, as the last test checks';
 
 /** The last test in each *-page.test.ts of test/pods checks that it has run these blocks. */
-const pagesRunInPods = /^docs\/(helm(\/security)?|backup\/kubeadm-and-k3s)\.md: (?!k3s)/;
+const pagesRunInPods =
+  /^docs\/(helm(\/security|\/turn-on-tls)?|(backup|restore)\/kubeadm-and-k3s)\.md: (?!k3s)/;
 
 /** The code blocks that no test runs verbatim, and why. */
 const exempt: Readonly<Record<string, string>> = {
@@ -18,7 +19,7 @@ const exempt: Readonly<Record<string, string>> = {
   'README.md: Quick start': 'installs packages and runs the tests',
   'README.md: Quick start, 2': 'test/integration/packaging/npm-package.test.ts does the same',
   'docs/README.md: Back up the etcd that you have': repeatsGuide,
-  'docs/backup/kubeadm-and-k3s.md: k3s and RKE2': 'needs k3s',
+  'docs/restore/kubeadm-and-k3s.md: k3s and RKE2': 'needs k3s',
   'docs/backup/replica.md: Check the replica': likeCopyTest,
   'docs/backup/replica.md: Keep a second copy of the backups':
     'test/integration/cluster/restore/copy.test.ts runs it',
@@ -56,8 +57,7 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/helm/full-volume.md: Enlarge the claims': byOutageTest,
   'docs/helm/full-volume.md: Update the release': byOutageTest,
   'docs/helm/recover.md: Use etcdctl': 'test/pods/chart-disasters.test.ts does the same',
-  'docs/helm/upgrade.md: Resize and upgrade a Helm release':
-    'test/pods/helm-page.test.ts runs the same line of helm.md',
+  'docs/helm/upgrade.md: Resize and upgrade a Helm release': 'test/pods/helm-page.test.ts runs it',
   'docs/helm/upgrade.md: Upgrade from e2d 0.3.0': 'needs a published chart and image',
   'docs/install.md: Debian and Ubuntu':
     'test/integration/packaging installs the package under its own systemd',
@@ -70,7 +70,8 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/install.md: npm': 'test/integration/packaging/npm-package.test.ts does the same',
   'docs/kubernetes.md: Publish etcd as a Service': 'needs Kubernetes',
   'docs/kubernetes.md: Publish etcd as a Service, 2': 'needs Kubernetes',
-  "docs/kubernetes.md: Replace kubeadm's etcd pod": 'test/pods/static-pod.test.ts runs it',
+  "docs/migration/kubeadm-static-pod.md: Replace kubeadm's etcd pod":
+    'test/pods/static-pod.test.ts runs it',
   'docs/kubernetes.md: Run as a DaemonSet': 'test/pods/daemonset.test.ts runs it',
   'docs/migration/etcd-manager.md: Migrate from etcd-manager':
     'test/integration/cluster/adoption/kubernetes.test.ts does the same',

@@ -13,7 +13,7 @@ import { docsShellBlocks } from '../support/printed-blocks.ts';
 import { type S3Server, startS3Server } from '../support/s3-server/s3-server.ts';
 
 const pods = ['e2d-0', 'e2d-1', 'e2d-2'];
-const steps = 'docs/helm.md: Turn on backups, TLS and passwords';
+const steps = 'docs/helm/turn-on-tls.md: Turn on backups, TLS and passwords';
 const upgrade = 'helm upgrade e2d docs/deploy/helm/e2d --reuse-values';
 /** The story has its own bucket, so that it can revoke the key. */
 const bucketKeys = [{ accessKeyId: 'first', secretAccessKey: 'first-secret' }];
@@ -22,6 +22,7 @@ const access: {
   tls?: { ca: string; certificate: string; key: string };
   login?: { name: string; password: string };
 } = {};
+const followed: string[] = [];
 let namespace: Namespace;
 let shell: ReaderShell;
 let bucket: S3Server;
@@ -81,38 +82,89 @@ async function expectNoOutage(): Promise<void> {
   expect(writer.longestGapMs).toBeLessThan(underLoad(8000));
 }
 
-beforeAll(async () => {
-  const port = randomInt(20_000, 30_000);
-  const options = { host: hubAddress, port, buckets: ['backups'], credentials: bucketKeys };
-  bucket = await startS3Server(options);
-  namespace = await Namespace.create('page', { podSecurity: 'restricted' });
-  const [, VERSION = ''] = (await buildImage()).split(':');
-  const placeholders = { REGISTRY: 'localhost', VERSION, BUCKET: 'backups', PREFIX: '/written/' };
-  shell = new ReaderShell(namespace, placeholders);
-  writeBucketEnv();
-});
+async function expectAllInEffect(): Promise<void> {
+  const status = await shell.follow('docs/helm.md: Check what is in effect');
+  const [, promised = ''] = /```text\n([^`]+)\n```/.exec(readProjectFile('docs/helm.md')) ?? [];
+  const [, ...others] = promised.split('\n');
+  // The page names the three forms of a healthy backup.
+  expect(status).toMatch(/^Backup: ((was )?up to date|\w+ behind \(restorable up to)/m);
+  expect(status).toContain(`\n${others.join('\n')}\n`);
+}
 
-afterAll(async () => {
-  await writer?.stop();
-  await namespace?.delete();
-  await bucket?.close();
+function useCertificates(): void {
+  const [ca = '', certificate = '', key = ''] = ['ca.crt', 'app.crt', 'app.key'].map((file) =>
+    shell.path(file),
+  );
+  access.tls = { ca, certificate, key };
+}
+
+async function startWriter(): Promise<void> {
+  writer = new CheckedWriter([`e2d.${namespace.name}.svc.cluster.local:2379`], access);
+  await writer.hasWritten(5);
+}
+
+/** Gives the tests of a `describe` their own namespace, bucket and directory. */
+function asNewReader(): void {
+  beforeAll(async () => {
+    const port = randomInt(20_000, 30_000);
+    const options = { host: hubAddress, port, buckets: ['backups'], credentials: bucketKeys };
+    bucket = await startS3Server(options);
+    namespace = await Namespace.create('page', { podSecurity: 'restricted' });
+    const [, VERSION = ''] = (await buildImage()).split(':');
+    const placeholders = { REGISTRY: 'localhost', VERSION, BUCKET: 'backups', PREFIX: '/written/' };
+    shell = new ReaderShell(namespace, placeholders);
+    writeBucketEnv();
+  });
+
+  afterAll(async () => {
+    followed.push(...(shell?.history ?? []));
+    await writer?.stop();
+    await namespace?.delete();
+    await bucket?.close();
+    delete access.tls;
+    delete access.login;
+  });
+}
+
+describe('a reader who installs the chart for production', () => {
+  asNewReader();
+
+  test('gets a secured cluster that an application can write to', async () => {
+    await shell.follow('docs/helm.md: Create the keys');
+    await shell.follow('docs/helm.md: Install');
+    useCertificates();
+    access.login = { name: 'app', password: firstLine('app.password') };
+    await startWriter();
+    await expectBackedUp();
+    await inEffect();
+    await expectAllInEffect();
+  });
+
+  test('keeps the keys and passwords if the blocks are pasted again', async () => {
+    const files = ['gossip.key', 'backup.key', 'password', 'ca.key', 'app.password'];
+    const read = () => files.map((file) => readFileSync(shell.path(file), 'hex'));
+    const before = read();
+    await shell.paste('docs/helm.md: Create the keys');
+    await shell.paste('docs/helm.md: Install');
+    expect(read()).toEqual(before);
+    await expectNoOutage();
+  });
 });
 
 // Each test continues where the one before it ended.
-describe('a reader of the Helm pages', () => {
+describe('a reader who tries the chart, and secures it later', () => {
+  asNewReader();
+
   test('installs the chart, and creates the keys', async () => {
-    expect(await shell.follow('docs/helm.md: Run etcd with Helm')).toMatch(/^TLS: +OFF/m);
-    writer = new CheckedWriter([`e2d.${namespace.name}.svc.cluster.local:2379`], access);
-    await writer.hasWritten(5);
+    expect(await shell.follow('docs/helm.md: Try it without a bucket')).toMatch(/^TLS: +OFF/m);
+    await startWriter();
     await shell.follow('docs/helm.md: Create the keys');
-    await shell.follow('docs/helm.md: Create the keys, 2');
-    await shell.follow(steps);
     expect(await inEffect()).toMatch(/^TLS: OFF\nAuthentication: OFF.*\nGossip encryption: OFF$/m);
   });
 
   test('turns on TLS step by step, and cannot skip or overtake a step', async () => {
     await expectRefusal('--values secure.yaml', 'tls.migration=prepare');
-    expect(await shell.follow(`${steps}, 2`)).toMatch(/^TLS: +INCOMPLETE/m);
+    expect(await shell.follow(steps)).toMatch(/^TLS: +INCOMPLETE/m);
     expect(await inEffect()).toMatch(/^TLS: INCOMPLETE \(step prepare\).*\nAuthentication: OFF/m);
     await expectNoOutage();
 
@@ -122,31 +174,23 @@ describe('a reader of the Helm pages', () => {
     await expectRefusal('--set tls.migration=""', 'tls.migration=switch');
     await holdRolloutAt(0);
     await namespace.kubectl('rollout', 'status', 'sts/e2d', '--timeout=10m');
-    await shell.follow(`${steps}, 3`);
+    await shell.follow(`${steps}, 2`);
     await expectNoOutage();
 
-    const [ca = '', certificate = '', key = ''] = ['ca.crt', 'app.crt', 'app.key'].map((file) =>
-      shell.path(file),
-    );
-    access.tls = { ca, certificate, key };
+    useCertificates();
     await writer.assertNothingLost();
-    await shell.follow(`${steps}, 4`);
+    await shell.follow(`${steps}, 3`);
     await expectNoOutage();
   });
 
   test('requires passwords, and sees that everything is in effect', async () => {
-    await shell.follow(`${steps}, 5`);
+    await shell.follow(`${steps}, 4`);
     expect(await inEffect()).toMatch(/^Authentication: OFF/m);
-    await shell.follow(`${steps}, 6`);
+    await shell.follow(`${steps}, 5`);
     access.login = { name: 'app', password: firstLine('app.password') };
     await expectNoOutage();
     await expectBackedUp();
-    const status = await shell.follow('docs/helm.md: Check what is in effect');
-    const [, promised = ''] = /```text\n([^`]+)\n```/.exec(readProjectFile('docs/helm.md')) ?? [];
-    const [, ...others] = promised.split('\n');
-    // The page names the three forms of a healthy backup.
-    expect(status).toMatch(/^Backup: ((was )?up to date|\w+ behind \(restorable up to)/m);
-    expect(status).toContain(`\n${others.join('\n')}\n`);
+    await expectAllInEffect();
   });
 
   test('changes passwords and the certificate without a restart', async () => {
@@ -186,16 +230,14 @@ describe('a reader of the Helm pages', () => {
   });
 
   test('resizes the secured release', async () => {
-    await shell.follow('docs/helm.md: Resize and upgrade');
+    await shell.follow('docs/helm/upgrade.md: Resize and upgrade a Helm release');
     await healthyMembers(namespace, { pod: async () => 'e2d-0', count: 5 });
     await expectNoOutage();
   });
+});
 
-  test('has run every block, and those of helm.md in the order of the page', () => {
-    const of = (page: string, locations: Iterable<string>) =>
-      [...locations].filter((location) => location.startsWith(`docs/${page}: `));
-    const blocks = [...docsShellBlocks().keys()];
-    expect(of('helm.md', shell.history)).toEqual(of('helm.md', blocks));
-    expect(shell.history).toEqual(expect.arrayContaining(of('helm/security.md', blocks)));
-  });
+test('the readers have run every block of the three pages', () => {
+  const pages = /^docs\/helm(\/security|\/turn-on-tls)?\.md: /;
+  const blocks = [...docsShellBlocks().keys()].filter((location) => pages.test(location));
+  expect(blocks.filter((location) => !followed.includes(location))).toEqual([]);
 });

@@ -112,7 +112,7 @@ afterAll(async () => {
 test("the documented steps replace kubeadm's pods, and start the backups", async () => {
   const image = await buildImage();
   const manifest = filledManifest('static-pod.yaml', { image, prefix: `static-${Date.now()}` });
-  const steps = printed("docs/kubernetes.md: Replace kubeadm's etcd pod");
+  const steps = printed("docs/migration/kubeadm-static-pod.md: Replace kubeadm's etcd pod");
   for (const node of nodes) {
     writeFileSync(clusterPath(node, 'etc/kubernetes/static-pod.yaml'), manifest);
     await onNode(node, `cd /etc/kubernetes\n${steps.replace(/^until crictl .*/m, '')}`);

@@ -56,10 +56,10 @@ function withSnapshotId(block: string): string {
 }
 
 /** Starts another node of the cluster from the deployment page. */
-function start(host: number): string {
+function start(host: number, flags = ''): string {
   return (
     `there ${host} run -n 3 --data-dir /var/lib/${host} --bootstrap-addrs 10.0.0.4 ` +
-    `--snapshot-backup-url file:///var/lib/snapshots/e2d 2> "$folder/${host}.log" &`
+    `--snapshot-backup-url file:///var/lib/snapshots/e2d ${flags} 2> "$folder/${host}.log" &`
   );
 }
 
@@ -156,11 +156,11 @@ function backupPages(): string {
     `{ e2d status --cluster ${service} || true; } 2>&1 | grep 'etcdctl endpoint status'`,
     atPoint(printed('docs/backup/any-etcd.md: Get data back')),
     atPoint(printed('docs/backup/any-etcd.md: Get data back, 2')),
-    atPoint(printed('docs/backup/kubeadm-and-k3s.md: Roll back the whole cluster, 2')),
+    atPoint(printed('docs/restore/kubeadm-and-k3s.md: Roll back the whole cluster, 2')),
     'ask get /app/settings; systemctl stop e2d-backup',
     ...[
       printed('README.md: Back up the etcd that you have'),
-      printed('docs/backup/any-etcd.md: Back up an etcd that e2d does not manage'),
+      printed('docs/backup/any-etcd.md: Try it in a terminal'),
     ].map((block) => whileBackingUp(block, 'e2d status --wait')),
     "{ e2d status || true; } 2>&1 | grep 'systemctl start e2d-backup'",
     whileBackingUp(
@@ -664,6 +664,7 @@ describe.skipIf(partitionBlocker() !== null)(
 
     test('the BOSH scripts start, stop and drain as monit and BOSH expect', async () => {
       const vcap = '/var/lib/vcap';
+      const key = `${vcap}/jobs/e2d/config/backup.key`;
       const options = /```yaml\n([\s\S]*?)```/.exec(readPage('docs/migration/bosh.md'))?.[1] ?? '';
       const own = withStore(options)
         .replace('e2d-1', 'e2d-0')
@@ -679,8 +680,8 @@ describe.skipIf(partitionBlocker() !== null)(
         `chmod +x ${vcap}/packages/e2d/bin/e2d`,
         `cat > ${vcap}/jobs/e2d/config/e2d.yaml <<'YAML'\n${own}YAML`,
         `cp ${vcap}/jobs/e2d/config/e2d.yaml /etc/e2d.yaml`,
-        start(5),
-        start(6),
+        `(umask 077; openssl rand 32 > ${key})`,
+        ...[5, 6].map((host) => start(host, `--snapshot-encryption-key-file ${key}`)),
         `${jobScript('ctl start e2d')} & e2d status --wait`,
         `${jobScript('ctl start watch')} &`,
         printed('docs/migration/bosh.md: Scale'),
@@ -709,7 +710,8 @@ describe.skipIf(partitionBlocker() !== null)(
         'etcdctl user add root --no-password; etcdctl user grant-role root root; etcdctl auth enable',
         'etcdctl put kept 1',
         printed('docs/migration/cke.md: Adopt the members'),
-        'cp ca-server.crt etcd-ca.crt; for host in 4 5 6; do cp etcd-* pki$host; done',
+        'cp ca-server.crt etcd-ca.crt; (umask 077; openssl rand 32 > backup.key)',
+        'for host in 4 5 6; do cp etcd-* backup.key pki$host; done',
         // Adoption starts the service only under real systemd, so start it explicitly.
         withStore(printed('docs/migration/cke.md: Adopt the members, 2')).replace(
           'e2d status --wait',
@@ -728,7 +730,7 @@ describe.skipIf(partitionBlocker() !== null)(
           '/var/lib/etcd-cke/e2d',
         ),
         'e2d status --wait; done',
-        'e2d snapshot save',
+        'e2d snapshot save; e2d snapshot show latest | grep "encrypted with key"',
         printed('docs/migration/cke.md: Commands and backups'),
         printed('docs/migration/etcd-manager.md: Use etcd-manager-ctl commands'),
         // Run it as the CronJob does: with a host name and without a config file.

@@ -1,4 +1,4 @@
-/** Follows `docs/backup/kubeadm-and-k3s.md` on a cluster that kubeadm installs, in one story. */
+/** Follows the two pages `kubeadm-and-k3s.md` on a cluster that kubeadm installs, in one story. */
 import { X509Certificate } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,16 +14,17 @@ import { onNode, powerOff } from '../../support/pods/nodes.ts';
 import { docsShellBlocks, printed } from '../../support/printed-blocks.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-const page = 'docs/backup/kubeadm-and-k3s.md';
+const locations = [...docsShellBlocks().keys()].filter((at) => at.includes('/kubeadm-and-k3s.md'));
 const prefix = `kubeadm-${Date.now()}`;
 const followed = new Set<string>();
 const inPod = 'kubectl -n kube-system exec deploy/e2d-backup --';
 const backupPods = '-n kube-system pods -l app.kubernetes.io/name=e2d-backup';
 
-/** Returns a block of the page, with the bucket filled in. */
+/** Returns a block of either page, with the bucket filled in. */
 function block(heading: string): string {
-  followed.add(`${page}: ${heading}`);
-  return printed(`${page}: ${heading}`).replace('BUCKET', `${backupStore.bucket}/${prefix}`);
+  const location = locations.find((at) => at.endsWith(`: ${heading}`)) ?? heading;
+  followed.add(location);
+  return printed(location).replace('BUCKET', `${backupStore.bucket}/${prefix}`);
 }
 
 const step = (n: number) => block(`Roll back the whole cluster${n === 1 ? '' : `, ${n}`}`);
@@ -258,6 +259,7 @@ test('the pod moves when its node fails', async () => {
 test('a deleted namespace still comes back after all these restores', deleteAndRestoreNamespace);
 
 test('every block for kubeadm was followed', () => {
-  const blocks = [...docsShellBlocks().keys()].filter((location) => location.startsWith(page));
-  expect(blocks.filter((location) => !followed.has(location))).toEqual([`${page}: k3s and RKE2`]);
+  expect(locations.filter((location) => !followed.has(location))).toEqual([
+    'docs/restore/kubeadm-and-k3s.md: k3s and RKE2',
+  ]);
 });

@@ -28,24 +28,33 @@ export class ReaderShell {
 
   /** Runs the block at a location, and returns its output. Throws if any command fails. */
   async follow(location: string, more: Readonly<Record<string, string>> = {}): Promise<string> {
-    const placeholders = { ...this.#placeholders, ...more };
     this.history.push(location);
-    // The indentation of a list item is not part of what a reader copies.
-    const indent = /^ */.exec(printed(location))?.[0] ?? '';
-    const lines = printed(location).replaceAll(new RegExp(`^${indent}`, 'gm'), '');
-    // The pages name a released chart. This is what building.md says to use in a clone.
-    const script = lines
-      .replaceAll(/oci:\S+ --version VERSION/g, 'docs/deploy/helm/e2d')
-      .replaceAll('helm install ', '$&--set image.repository=REGISTRY/e2d,image.tag=VERSION ')
-      .replaceAll(/\b[A-Z]+\b/g, (word) => placeholders[word] ?? word);
+    const script = this.#fillIn(location, more);
     return run(this.#bash(script), { cwd: this.#namespace.directory }).catch(async (cause) => {
       throw new Error(`${location} failed.\n${await this.#namespace.explain()}`, { cause });
     });
   }
 
+  /** Runs a block as a terminal does, which continues after a failed command. */
+  paste(location: string): Promise<Result> {
+    return this.type(`set +e\n${this.#fillIn(location)}`);
+  }
+
   /** Runs commands that no page has, such as a mistake. */
   type(script: string): Promise<Result> {
     return tryRun(this.#bash(script), { cwd: this.#namespace.directory });
+  }
+
+  #fillIn(location: string, more: Readonly<Record<string, string>> = {}): string {
+    const placeholders = { ...this.#placeholders, ...more };
+    // The indentation of a list item is not part of what a reader copies.
+    const indent = /^ */.exec(printed(location))?.[0] ?? '';
+    const lines = printed(location).replaceAll(new RegExp(`^${indent}`, 'gm'), '');
+    // The pages name a released chart. This is what building.md says to use in a clone.
+    return lines
+      .replaceAll(/oci:\S+ --version VERSION/g, 'docs/deploy/helm/e2d')
+      .replaceAll('helm install ', '$&--set image.repository=REGISTRY/e2d,image.tag=VERSION ')
+      .replaceAll(/\b[A-Z]+\b/g, (word) => placeholders[word] ?? word);
   }
 
   #bash(script: string): string[] {

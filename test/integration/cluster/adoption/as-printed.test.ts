@@ -47,8 +47,16 @@ describe.skipIf(bootBlocker() !== null)('the migration guides', () => {
     );
     await machine.run('systemctl enable --now etcd; etcdctl put a 1');
     const block = printed('docs/migration/plain-etcd.md: Migrate from plain etcd');
-    const output = await machine.run(block.replace('--yes', '--yes --host 127.0.0.5'));
+    await machine.run('openssl rand 32 > backup.key; install -d -o etcd /srv/backups/etcd');
+    const output = await machine.run(
+      block
+        .replace('--yes', '--yes --host 127.0.0.5')
+        .replace('s3://BUCKET', 'file:///srv/backups'),
+    );
     expect(output).toContain('e2d now manages machine.');
+    await machine.run(
+      'until e2d snapshot show latest | grep "encrypted with key"; do sleep 1; done',
+    );
     const etcdctl = 'etcdctl --endpoints 127.0.0.5:2379';
     await machine.run(
       `until ${etcdctl} member list | grep http://127.0.0.5:2380; do sleep 0.2; done`,
