@@ -1,5 +1,5 @@
 /**
- * Measures e2db on one etcd with fsync enabled. Prints the Markdown table for docs/e2db/limits.md.
+ * Measures e2db on one etcd with fsync enabled. Prints the Markdown table for bench/README.md.
  */
 import { readFileSync } from 'node:fs';
 import { open, serial, table, text } from '../src/e2db/index.ts';

@@ -257,9 +257,6 @@ describe.skipIf(partitionBlocker() !== null)(
 
     test('the pages on certificates, the admin API, backups and logs work for one node', async () => {
       const start = printed('docs/security/tls.md: Enable TLS');
-      expect(printed('docs/security/certificates.md: Create a CA and node certificates, 2')).toBe(
-        start,
-      );
       const [, remoteCommand = ''] = printed(
         'docs/security/admin-api.md: Enable the admin API',
       ).split('\n');
@@ -606,7 +603,7 @@ describe.skipIf(partitionBlocker() !== null)(
          etcd_at /var/lib/etcd 2379 2380 &
          etcd_at /var/lib/etcd-events 2479 2480 &`,
           printed('docs/migration/observe.md: Start the observer'),
-          printed('docs/migration/observe.md: Several clusters on one machine'),
+          printed('docs/reference/operations.md: Observe several clusters on one machine'),
           'observed="--config /etc/e2d-observe.yaml"',
           ...['e2d-observe', 'e2d-observe-events'].map((name) =>
             poll(

@@ -55,8 +55,8 @@ describe('e2d explain knows every term:', () => {
   });
 
   test('the log words match the list in the manual', () => {
-    const page = readFileSync('docs/operations/monitoring.md', 'utf8');
-    const [, section = ''] = page.split(/^## Logs$|^## Remedies/m);
+    const page = readFileSync('docs/reference/operations.md', 'utf8');
+    const [, section = ''] = page.split(/^## Log events$|^## Reset JSON$/m);
     const named = section.match(/(?<=^\| \w+ .*`)\w+\.\w+(?=`)/gm);
     expect(named?.toSorted()).toEqual(Object.keys(logEventMeanings).sort());
   });
