@@ -7,7 +7,7 @@ const likeRealServers =
   'test/integration/adapters/object-stores/real-servers.test.ts does the same';
 const byCopyTest = 'test/pods/chart-copy.test.ts runs it';
 const byOutageTest = 'test/pods/chart-outages.test.ts runs it';
-const repeatsGuide = 'repeats the first command of a guide, as the last test checks';
+const repeatsGuide = 'repeats a command of a guide, as the last test checks';
 
 /** The last test in each *-page.test.ts of test/pods checks that it has run these blocks. */
 const pagesRunInPods =
@@ -74,7 +74,7 @@ const exempt: Readonly<Record<string, string>> = {
     'test/pods/static-pod.test.ts runs it',
   'docs/kubernetes.md: Run as a DaemonSet': 'test/pods/daemonset.test.ts runs it',
   'docs/migration/etcd-manager.md: Migrate from etcd-manager':
-    'test/integration/cluster/adoption/kubernetes.test.ts does the same',
+    'test/integration/cluster/adoption/kubernetes.test.ts does the same, except the backup flags',
   'docs/migration/etcd-manager.md: Undo': 'needs etcd-manager',
   'docs/operations/addresses.md: Listen on other addresses than you advertise':
     'needs NAT in front of the node',

@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { readProjectFile } from '../architecture/project-files.ts';
 import { underLoad } from '../support/deadline-under-load.ts';
@@ -138,10 +138,18 @@ describe('a reader who installs the chart for production', () => {
     await expectBackedUp();
     await inEffect();
     await expectAllInEffect();
+    const values = await shell.type(`command helm get values e2d -n ${namespace.name} -o json`);
+    expect(JSON.parse(values.stdout)).toMatchObject({
+      clusterExists: true,
+      networkPolicy: { enabled: true },
+    });
+    const page = [...docsShellBlocks().keys()].filter((at) => at.startsWith('docs/helm.md: '));
+    expect(shell.history).toEqual(page.slice(0, shell.history.length));
   });
 
   test('keeps the keys and passwords if the blocks are pasted again', async () => {
-    const files = ['gossip.key', 'backup.key', 'password', 'ca.key', 'app.password'];
+    const files = ['gossip.key', 'backup.key', 'password', 'ca.key', 'app.password', 'secure.yaml'];
+    appendFileSync(shell.path('secure.yaml'), '# edited\n');
     const read = () => files.map((file) => readFileSync(shell.path(file), 'hex'));
     const before = read();
     await shell.paste('docs/helm.md: Create the keys');

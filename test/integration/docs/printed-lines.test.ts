@@ -682,6 +682,7 @@ describe.skipIf(partitionBlocker() !== null)(
         `${jobScript('ctl start e2d')} & e2d status --wait`,
         `${jobScript('ctl start watch')} &`,
         printed('docs/migration/bosh.md: Scale'),
+        'e2d snapshot save; e2d snapshot show latest | grep "encrypted with key"',
         // After e2d crashes, the new e2d reattaches to the running etcd.
         `etcd=$(pgrep -f "name=e2d-0|--name e2d-0" | head -n 1); kill -9 "$(cat ${vcap}/sys/run/e2d/e2d.pid)"`,
         `${jobScript('ctl start e2d')} & e2d status --wait; kill -0 "$etcd"`,
