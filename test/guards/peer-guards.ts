@@ -148,6 +148,19 @@ export const peerGuards: readonly Guard[] = [
     },
   },
   {
+    id: 'S22-check-before-each-write',
+    rule: 'S22',
+    guard: 'a node checks the cluster ID before each write through another member',
+    prevents: 'A joining node writes to an unrelated etcd that took the member’s address.',
+    file: 'src/adapters/etcd/client/with-cluster-check.ts',
+    find: 'found !== clusterId',
+    without: 'found === null',
+    caughtBy: {
+      file: 'test/unit/cluster/membership/through-others.test.ts',
+      test: 'S22: an etcd that takes the address while the lock is held gets no write',
+    },
+  },
+  {
     id: 'S22-address-first',
     rule: 'S22',
     guard: 'nothing starts while another process uses one of this node’s addresses',

@@ -2,6 +2,7 @@ import type { NodeEffects } from '../../../machines/effects.ts';
 import { refusePaused } from '../../../machines/membership/refuse-paused.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import { requireQuorumOf } from '../../adapters/etcd/client/require-quorum.ts';
+import { withClusterCheck } from '../../adapters/etcd/client/with-cluster-check.ts';
 import type { ProcessActivity } from '../../adapters/etcd/process/etcd-process.ts';
 import { pause } from '../../base/clock/pause.ts';
 import { attemptLock, stepTimeoutMs } from '../membership/locked-work.ts';
@@ -121,7 +122,7 @@ async function requestRestartLock(
     return attemptLock('restart', { endpoint, nodeName }, callOptions);
   };
   for (const url of urls) {
-    const endpoint = endpoints.at(url);
+    const endpoint = withClusterCheck(endpoints.at(url), clusterId);
     const attempt = await tryLock(endpoint).catch(() => null);
     if (attempt?.kind === 'held') {
       const paused = refusePaused(attempt.lock);

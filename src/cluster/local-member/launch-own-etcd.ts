@@ -2,6 +2,7 @@ import type { HostCheck } from '../../../machines/disk-facts.ts';
 import type { NodeEffects } from '../../../machines/effects.ts';
 import { cancelDowngrade } from '../../adapters/etcd/client/downgrade.ts';
 import { firstWithQuorum } from '../../adapters/etcd/client/require-quorum.ts';
+import { withClusterCheck } from '../../adapters/etcd/client/with-cluster-check.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import type { MemberResources } from './host.ts';
 import { arePeersServing } from './peers-serving.ts';
@@ -56,7 +57,9 @@ async function prepareCluster(
   const cluster = joins ?? joinsBySnapshot;
   if (cluster === undefined) return;
   const callOptions = { signal, timeoutMs: 2_000 };
-  const members = cluster.endpoints.map((url) => endpoints.at(url));
+  const members = cluster.endpoints.map((url) =>
+    withClusterCheck(endpoints.at(url), cluster.clusterId),
+  );
   const member = await firstWithQuorum(cluster.clusterId, members, callOptions);
   // etcd rejects new members during a downgrade, so cancel it. The members restart it afterwards.
   if (joins !== undefined) await cancelDowngrade(member, callOptions);

@@ -3,6 +3,7 @@ import { requestedVersions } from '../../../machines/rolling-restart/next-settin
 import type { Refusal } from '../../../machines/rules.ts';
 import { cancelRestoredDowngrade } from '../../adapters/etcd/client/downgrade.ts';
 import { requireQuorumOf } from '../../adapters/etcd/client/require-quorum.ts';
+import { withClusterCheck } from '../../adapters/etcd/client/with-cluster-check.ts';
 import { readClusterRecord } from '../../adapters/etcd/e2d-keys/cluster-record.ts';
 import { writeRestoredRecord } from '../../adapters/etcd/e2d-keys/restored-record.ts';
 import { say } from '../../base/errors/say.ts';
@@ -76,7 +77,6 @@ function addSelf(
         requireQuorumOf(request.clusterId, deps.endpoint, callOptions);
       const refusal = await refuseJoin(resources, { ...deps, requireOwnCluster }, signal);
       if (refusal !== null) return { kind: 'refused', refusal };
-      await requireOwnCluster();
     } catch (problem) {
       return { kind: 'failed', fault: toErrorInfo(problem) };
     }
@@ -125,7 +125,7 @@ async function changeWithQuorum(
   change: Change,
 ): Promise<ChangeOutcome> {
   for (const url of request.endpoints) {
-    const endpoint = resources.endpoints.at(url);
+    const endpoint = withClusterCheck(resources.endpoints.at(url), request.clusterId);
     if (signal.aborted) break;
     const callOptions = { signal, timeoutMs: leaderTimeoutMs };
     // Without quorum, an attempt would only wait until the lock times out.

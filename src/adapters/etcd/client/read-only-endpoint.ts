@@ -93,6 +93,13 @@ export function readOnlyEndpoint(
   };
 }
 
+/** Tells whether a call with these arguments changes nothing. */
+export function isReadOnlyCall(method: Method | 'transact', [first]: readonly unknown[]): boolean {
+  return method === 'transact'
+    ? isReadOnlyTransaction(first as Transaction)
+    : isReadOnlyMethod[method];
+}
+
 /** etcd serves a read-only transaction without writing to its log. */
 export function isReadOnlyTransaction({ success, failure = [] }: Transaction): boolean {
   return [...success, ...failure].every(({ kind }) => kind === 'get');

@@ -1,6 +1,6 @@
-import type { EtcdEndpoint, Transaction } from './endpoint.ts';
+import type { EtcdEndpoint } from './endpoint.ts';
 import { toEtcdError, wasNeverSent } from './etcd-error.ts';
-import { endpointMethods, isReadOnlyMethod, isReadOnlyTransaction } from './read-only-endpoint.ts';
+import { endpointMethods, isReadOnlyCall } from './read-only-endpoint.ts';
 
 type Method = (typeof endpointMethods)[number];
 
@@ -17,10 +17,7 @@ export function withFailover(
     try {
       return await Reflect.apply(current[method], current, args);
     } catch (error) {
-      const isRead =
-        method === 'transact'
-          ? isReadOnlyTransaction(args[0] as Transaction)
-          : isReadOnlyMethod[method];
+      const isRead = isReadOnlyCall(method, args);
       const failure = toEtcdError(error);
       if (!(isRead ? failure.code === 'unavailable' : wasNeverSent(failure))) throw error;
       current = await findMember().catch(() => Promise.reject(error));

@@ -95,3 +95,24 @@ test('S22: a joining node neither uses nor locks an etcd that replaced ours', as
     fault: { message: expect.stringContaining('theirs') },
   });
 });
+
+test('S22: an etcd that takes the address while the lock is held gets no write', async () => {
+  const writes: string[] = [];
+  let clusterId = 'ours';
+  const endpoint = scriptedEndpoint('http://a', {
+    status: async () => ({ clusterId }) as never,
+    linearizableRead: async () => undefined,
+    grantLease: async () => '7',
+    transact: async () => {
+      writes.push(clusterId);
+      return { succeeded: true, found: [] } as never;
+    },
+    memberList: async () => {
+      clusterId = 'theirs';
+      return { clusterId: 'ours', members: [] } as never;
+    },
+  });
+  await changeThrough(scriptedPool(endpoint), new AbortController().signal);
+  expect(clusterId).toBe('theirs');
+  expect(writes).toEqual(['ours']);
+});

@@ -1,0 +1,32 @@
+import type { ClusterId } from '../../../../machines/facts.ts';
+import { wrongClusterError } from './connection.ts';
+import type { CallOptions, EtcdEndpoint } from './endpoint.ts';
+import { endpointMethods, isReadOnlyCall } from './read-only-endpoint.ts';
+
+type Method = (typeof endpointMethods)[number];
+
+/**
+ * Wraps another member's endpoint so that it checks the cluster ID before every write (S22). Work
+ * that takes seconds needs this, because another etcd can take the member's address meanwhile.
+ * @param clusterId Null if no cluster is known yet, which accepts any cluster.
+ */
+export function withClusterCheck(
+  endpoint: EtcdEndpoint,
+  clusterId: ClusterId | null,
+): EtcdEndpoint {
+  if (clusterId === null) return endpoint;
+  const send = async (method: Method, args: readonly unknown[]): Promise<unknown> => {
+    if (!isReadOnlyCall(method, args)) {
+      // The check shares the signal and the timeout of the write, whose options come last.
+      const found = (await endpoint.status(args.at(-1) as CallOptions)).clusterId;
+      if (found !== clusterId) throw wrongClusterError(endpoint.url, found, clusterId);
+    }
+    return Reflect.apply(endpoint[method], endpoint, args);
+  };
+  const methods = endpointMethods.map((name) => [name, (...args: unknown[]) => send(name, args)]);
+  return {
+    ...(Object.fromEntries(methods) as Pick<EtcdEndpoint, Method>),
+    url: endpoint.url,
+    close: () => endpoint.close(),
+  };
+}
