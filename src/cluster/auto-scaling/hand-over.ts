@@ -2,6 +2,7 @@ import type { NodeEffects } from '../../../machines/effects.ts';
 import type { MemberId } from '../../../machines/facts.ts';
 import { memberAt, memberName } from '../../../machines/quorum.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
+import { withClusterCheck } from '../../adapters/etcd/client/with-cluster-check.ts';
 import {
   readClusterRequests,
   storeDepartureRequest,
@@ -37,7 +38,8 @@ export async function handOverMember(
     // The local etcd may be down, and the other members change while this node waits.
     for (const url of urls) {
       try {
-        const next = await requestRemoval(deps.endpoints.at(url), request, { ...deps, signal });
+        const etcd = withClusterCheck(deps.endpoints.at(url), request.clusterId);
+        const next = await requestRemoval(etcd, request, { ...deps, signal });
         if (next === null) return null;
         urls = next;
         break;

@@ -8,6 +8,7 @@ type Method = (typeof endpointMethods)[number];
 /**
  * Wraps another member's endpoint so that it checks the cluster ID before every write (S22). Work
  * that takes seconds needs this, because another etcd can take the member's address meanwhile.
+ * A node opens its connections before it knows its cluster, so it cannot use their `clusterId`.
  * @param clusterId Null if no cluster is known yet, which accepts any cluster.
  */
 export function withClusterCheck(
@@ -16,8 +17,9 @@ export function withClusterCheck(
 ): EtcdEndpoint {
   if (clusterId === null) return endpoint;
   const send = async (method: Method, args: readonly unknown[]): Promise<unknown> => {
-    if (!isReadOnlyCall(method, args)) {
-      // The check shares the signal and the timeout of the write, whose options come last.
+    // A renewal must be quick, and changes nothing in an etcd that lacks the lease.
+    if (!isReadOnlyCall(method, args) && method !== 'renewLease') {
+      // Every method takes its options last.
       const found = (await endpoint.status(args.at(-1) as CallOptions)).clusterId;
       if (found !== clusterId) throw wrongClusterError(endpoint.url, found, clusterId);
     }

@@ -10,6 +10,7 @@ import { alternativeClientUrls } from '../client/client-urls.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
 import type { EndpointPool } from '../client/endpoint-pool.ts';
 import { EtcdError, plainErrorOf } from '../client/etcd-error.ts';
+import { withClusterCheck } from '../client/with-cluster-check.ts';
 
 /** Each member's status from its own endpoint, or the error if it did not answer. */
 export interface MemberStatusResults {
@@ -33,7 +34,7 @@ export async function queryMembers(
     try {
       const { status, endpoint } = await queryMember(member, clusterId, { endpoints, ...options });
       statuses[member.id] = status;
-      found.set(member.id, endpoint);
+      found.set(member.id, withClusterCheck(endpoint, clusterId));
     } catch (error) {
       errors[member.id] = plainErrorOf(error);
     }

@@ -15,7 +15,7 @@ interface Scenario {
   /** True if the restart lock cannot be taken because the cluster is paused. */
   readonly isPaused?: boolean;
   /** The cluster id of the etcd at the other member's address. */
-  readonly answering?: string;
+  readonly answering?: () => string;
   /** The URLs of other members that do not respond. */
   readonly unresponsive?: readonly string[];
 }
@@ -27,7 +27,7 @@ async function runScenario({
   answers = false,
   holder,
   isPaused = false,
-  answering = 'ours',
+  answering = () => 'ours',
   unresponsive = [],
 }: Scenario) {
   const stopped: unknown[] = [];
@@ -48,7 +48,7 @@ async function runScenario({
   } as unknown as NodeResources['own'];
   const held = JSON.stringify({ node: holder, change: 'restart' });
   const busy = scriptedEndpoint('http://b', {
-    status: async () => ({ clusterId: answering }) as never,
+    status: async () => ({ clusterId: answering() }) as never,
     linearizableRead: async () => undefined,
     grantLease: async () => '1',
     revokeLease: async () => undefined,
@@ -140,9 +140,13 @@ test.each<[string, Scenario, string | null]>([
   else expect(spared).toContain(why);
 });
 
-test('S22: ignores another cluster’s etcd at a member’s address', async () => {
+test.each([
+  ['from the start', []],
+  ['since the first check', ['ours']],
+])('S22: ignores another cluster’s etcd at a member’s address %s', async (_, earlier) => {
+  const answering = () => earlier.shift() ?? 'theirs';
   const signs = { condition: 'other', responds: false, serves: false } as const;
-  const { stopped } = await runScenario({ signs, holder: 'node-b', answering: 'theirs' });
+  const { stopped } = await runScenario({ signs, holder: 'node-b', answering });
   expect(stopped).toHaveLength(1);
 });
 

@@ -72,3 +72,17 @@ test('another member at the host of the peer URL is no answer', async () => {
   expect(statuses).toEqual({});
   expect(faults['a']?.message).toContain('http://unknown:1');
 });
+
+test('S22: an etcd that takes the address of a found member is not defragmented', async () => {
+  let answering = respondingEndpoint('http://a:1', 'a');
+  let defragmentations = 0;
+  const endpoint = scriptedEndpoint('http://a:1', {
+    status: () => answering.status(),
+    defragment: async () => void defragmentations++,
+  });
+  const { found } = await ask([member('a', 'http://a:1')], scriptedPool(endpoint));
+  await found.get('a')?.defragment({});
+  answering = respondingEndpoint('http://a:1', 'a', 'c2');
+  await expect(found.get('a')?.defragment({})).rejects.toMatchObject({ code: 'wrong-member' });
+  expect(defragmentations).toBe(1);
+});
