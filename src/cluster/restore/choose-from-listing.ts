@@ -101,8 +101,12 @@ async function withBestPoint(
     lineages: [named.record.lineage],
     isLineageCertain: true,
   };
+  const requester = { ...seeker, ...lineage, ...failure.revealed };
+  // S6: the newest point of several lineages may be another cluster's.
+  const { ambiguous } = candidatesOf(backup.listing, backup.requester(requester));
+  if (ambiguous !== null && !requiresEncryption) return error;
   const findPoint = requiresEncryption ? newestEncryptedPoint : bestRestorablePoint;
-  const point = await findPoint(backup, { ...seeker, ...lineage, ...failure.revealed });
+  const point = await findPoint(backup, requester);
   if (point === null || point.name === name || point.name === error.restorePoints[0]) return error;
   const advice = `The newest ${requiresEncryption ? 'encrypted ' : ''}restore point that is not known to be damaged is ${point.name}.`;
   return new E2dError(error.message, {

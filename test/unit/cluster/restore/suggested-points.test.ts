@@ -58,6 +58,16 @@ test('each lineage to choose from is offered up to its last write', async () => 
   expect((await statesIn(question)).sort()).toEqual(['abcde', 'xy']);
 });
 
+test('S6: a node that cannot tell which lineage is its own suggests neither', async () => {
+  const { store } = await backup();
+  await store.write(store.snapshotOf('x', { lineage: 'elm' }), 'x|y');
+  const deps = { backup: await store.reader(), seeker, failure: new RepeatedFailure() };
+  const approval = { kind: 'approve', snapshotId: null, lineage: null } as const;
+  const error = await chooseFromListing(approval, deps).catch((thrown) => thrown);
+  expect(error.message).toContain('several lineages');
+  expect(error.restorePoints).toEqual([]);
+});
+
 test('an original is offered its own last write instead of its copy', async () => {
   const { store, base, statesIn } = await backup();
   const copy = store.snapshotOf('abx', {
