@@ -78,6 +78,19 @@ export const copyGuards: readonly Guard[] = [
     caughtBy: inRefusal('the node refuses an approved restore'),
   },
   {
+    id: 'S6-no-guessed-lineage',
+    rule: 'S6',
+    guard: 'a failed restore suggests no point while the lineage is in question',
+    prevents: 'An operator follows the advice, and restores another cluster’s data.',
+    file: 'src/cluster/restore/choose-from-listing.ts',
+    find: 'ambiguous !== null && ',
+    without: 'ambiguous === undefined && ',
+    caughtBy: {
+      file: 'test/unit/cluster/restore/suggested-points.test.ts',
+      test: 'S6: a node that cannot tell which lineage is its own suggests neither',
+    },
+  },
+  {
     id: 'S33-unnoticed-copy',
     rule: 'S33',
     guard: 'a restored cluster waits before it prunes its parent',

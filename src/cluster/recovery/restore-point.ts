@@ -1,5 +1,6 @@
 import { hasLineage } from '../../../machines/backup/graph/graph.ts';
 import type { RestoringNodes } from '../../../machines/backup/graph/owners.ts';
+import { lineagesLeadingTo } from '../../../machines/backup/graph/succession.ts';
 import { withoutDiverged } from '../../../machines/backup/planner/doubts.ts';
 import { newestIn } from '../../../machines/backup/planner/runs.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
@@ -33,12 +34,40 @@ export async function bestPointFor(
   report: StatusReport,
   backup: BackupReader,
 ): Promise<BestPoint | null> {
-  const clientUrls = [report.etcd, ...report.peers].map(({ clientUrl }) => clientUrl);
   const requester = requesterOf(report, backup);
-  const best = await bestRestorablePoint(backup, requester, clientUrls);
+  const best = await bestRestorablePoint(backup, requester, clientUrlsIn(report));
   if (best === null) return null;
   const others = await newerRestorablePoints(best, backup, requester);
   return { ...best, rivals: others.filter((point) => point.isDiverged).map(({ name }) => name) };
+}
+
+/**
+ * S6: like `bestPointFor`, but null if that point may be another cluster's, because it shares
+ * neither a history nor an address with the node.
+ */
+export async function ownBestPointFor(
+  report: StatusReport,
+  backup: BackupReader,
+  parentLineage: string | null,
+): Promise<BestPoint | null> {
+  const best = await bestPointFor(report, backup);
+  if (best?.entry.kind !== 'e2d') return best;
+  const { lineage, members } = best.entry.record;
+  const leadsTo = (earlier: string, later: string) =>
+    lineagesLeadingTo(backup.listing.entries, later).some(({ name }) => name === earlier);
+  const known = [report.cluster.lineage, report.cluster.successor?.lineage, parentLineage];
+  const sharesHistory = known.some(
+    (own) => own && (leadsTo(own, lineage) || leadsTo(lineage, own)),
+  );
+  const urls = clientUrlsIn(report);
+  const sharesAddress = members.some(({ clientUrls }) =>
+    clientUrls.some((url) => urls.includes(url)),
+  );
+  return sharesHistory || sharesAddress ? best : null;
+}
+
+function clientUrlsIn({ etcd, peers }: StatusReport): readonly string[] {
+  return [etcd, ...peers].map(({ clientUrl }) => clientUrl);
 }
 
 /** S15: returns the newer restorable points that a plan gives up. */

@@ -26,9 +26,9 @@ import { unnamedBackupError } from '../backup/listing/unencrypted-backups.ts';
 import {
   type BestPoint,
   backupSource,
-  bestPointFor,
   laterChangesWarnings,
   newestListedRevision,
+  ownBestPointFor,
   pointsGivenUp,
   previewPlan,
 } from './restore-point.ts';
@@ -135,7 +135,7 @@ async function allSources(backup: BackupReader, query: RecoveryQuery): Promise<S
     ...sources,
     parentLineage,
     reached: Math.max(sources.reached, listedUpTo),
-    bestPoint: (await bestPointFor(report, backup)) ?? undefined,
+    bestPoint: (await ownBestPointFor(report, backup, parentLineage ?? null)) ?? undefined,
     warnings: [unplanned, unnamed].flatMap((error) => error?.message ?? []),
   };
   if (named === null || named === 'this-node') return { ...found, ...(refusal && { refusal }) };

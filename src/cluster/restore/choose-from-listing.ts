@@ -104,7 +104,7 @@ async function withBestPoint(
   const requester = { ...seeker, ...lineage, ...failure.revealed };
   // S6: the newest point of several lineages may be another cluster's.
   const { ambiguous } = candidatesOf(backup.listing, backup.requester(requester));
-  if (ambiguous !== null && !requiresEncryption) return error;
+  if (ambiguous !== null && !lineage && !requiresEncryption) return error;
   const findPoint = requiresEncryption ? newestEncryptedPoint : bestRestorablePoint;
   const point = await findPoint(backup, requester);
   if (point === null || point.name === name || point.name === error.restorePoints[0]) return error;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { RestorePlan } from '../../../../machines/backup/planner/types.ts';
-import { textWithRemedy } from '../../../../src/base/errors/e2d-error.ts';
+import { E2dError, textWithRemedy } from '../../../../src/base/errors/e2d-error.ts';
 import { renderApproval } from '../../../../src/cli/restore/preview.ts';
 import { BrokenChangeLogError } from '../../../../src/cluster/backup/change-log/segments/change-log-errors.ts';
 import { DigestError } from '../../../../src/cluster/backup/digests/digest-error.ts';
@@ -8,6 +8,7 @@ import { sourceRemedies } from '../../../../src/cluster/recovery/plan-recovery.t
 import {
   bestPointFor,
   laterChangesWarnings,
+  ownBestPointFor,
 } from '../../../../src/cluster/recovery/restore-point.ts';
 import { chooseFromListing } from '../../../../src/cluster/restore/choose-from-listing.ts';
 import { CopySource } from '../../../../src/cluster/restore/copy-source.ts';
@@ -66,6 +67,33 @@ test('S6: a node that cannot tell which lineage is its own suggests neither', as
   const error = await chooseFromListing(approval, deps).catch((thrown) => thrown);
   expect(error.message).toContain('several lineages');
   expect(error.restorePoints).toEqual([]);
+});
+
+test('a damaged snapshot that was named is followed by a point of its own lineage', async () => {
+  const { store, base, statesIn } = await backup();
+  const named = store.snapshotOf('abcdef', takenOn(['a1']));
+  store.snapshotOf('abx', { lineage: 'elm', parent: parentAt(base) });
+  const deps = {
+    ...{ backup: await store.reader(), seeker, failure: new RepeatedFailure() },
+    askMember: async () => [],
+    admit: async () => {
+      throw new E2dError('It is damaged.', { code: 'E2D_SNAPSHOT_CORRUPT' });
+    },
+  };
+  const approval = { kind: 'approve', snapshotId: named.id, lineage: null } as const;
+  const { restorePoints } = await chooseFromListing(approval, deps).catch((thrown) => thrown);
+  expect(await statesIn(restorePoints.join())).toEqual(['abcde']);
+});
+
+test('S6: a recovery is offered only a backup with the node’s history or address', async () => {
+  const { store, base } = await backup();
+  const offered = async (more: object, parentLineage: string | null = null) =>
+    (await ownBestPointFor({ ...degraded, ...more }, await store.reader(), parentLineage))?.entry
+      .id;
+  expect(await offered({})).toBeUndefined();
+  expect(await offered({}, base.lineage)).toBe(base.id);
+  expect(await offered({ cluster: { ...degraded.cluster, lineage: base.lineage } })).toBe(base.id);
+  expect(await offered({ etcd: { ...degraded.etcd, clientUrl: 'http://a1:2379' } })).toBe(base.id);
 });
 
 test('an original is offered its own last write instead of its copy', async () => {
