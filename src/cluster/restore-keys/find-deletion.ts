@@ -1,4 +1,5 @@
 import type { StoredRevision } from '../../../machines/backup/change-log-segments.ts';
+import { mayOverlap } from '../../../machines/backup/graph/external-lineages.ts';
 import type { History } from '../../../machines/backup/graph/histories.ts';
 import { revisions } from '../../../machines/backup/planner/refusals.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
@@ -64,6 +65,17 @@ interface SearchMode {
    * True to look up transient keys in snapshots. That costs downloads, so it is off until needed.
    */
   readonly readsSnapshots?: boolean;
+  /** Continues the search that reached the start of the next lineage. */
+  readonly resumes?: OpenDeletion;
+}
+
+/** A deletion that was already under way when a lineage began. */
+interface OpenDeletion {
+  readonly deletion: Deletion;
+  /** A write that marked an object. An earlier lineage without it may be another history. */
+  readonly mark: Pick<KeyChange, 'key' | 'revision'>;
+  readonly ignored: KeyChange | undefined;
+  readonly error: E2dError;
 }
 
 /**
@@ -74,25 +86,32 @@ async function searchHistory(
   history: History,
   selector: Selector,
   context: SearchContext,
-  { countsRoutine, readsSnapshots }: SearchMode,
+  mode: SearchMode,
 ): Promise<BeforeDeletion | boolean> {
+  const { countsRoutine, readsSnapshots, resumes } = mode;
   const { namespace, root } = selector;
   const selectedNamespaceKey = namespace === null ? null : namespaceKey(namespace, root);
-  let deletion: Deletion | undefined;
-  let ignored: KeyChange | undefined;
-  let markedRevision = Infinity;
+  let deletion = resumes?.deletion;
+  let ignored = resumes?.ignored;
+  let markedRevision = resumes?.mark.revision ?? Infinity;
+  let lacksMark = resumes !== undefined;
   let beforeGap: GapSearch['found'];
   const lookInGap = async (ends: GapEnds) => {
-    const mode = { countsRoutine, namespaceKey: selectedNamespaceKey };
-    const search = await searchGap(ends, selector, context, mode);
+    const gapMode = { countsRoutine, namespaceKey: selectedNamespaceKey };
+    const search = await searchGap(ends, selector, context, gapMode);
     ignored ??= search.ignored;
     return search.found;
   };
-  const end = await gapEndsAfter(history, context);
+  const end = resumes ? null : await gapEndsAfter(history, context);
+  const lastRevision = resumes ? history.heir?.record.revision : end?.before.revision;
   if (end !== null) beforeGap = await lookInGap(end);
-  for (const [index, snapshot] of history.snapshots.entries()) {
-    const next = history.snapshots[index - 1];
-    const until = next?.record.revision ?? end?.before.revision;
+  // The writers of two lineages can overlap.
+  const snapshots = history.snapshots.filter(
+    ({ record }) => !resumes || record.revision <= (lastRevision ?? 0),
+  );
+  for (const [index, snapshot] of snapshots.entries()) {
+    const next = snapshots[index - 1];
+    const until = next?.record.revision ?? lastRevision;
     const wasTransient = readsSnapshots
       ? transientIn(snapshot, selector, context)
       : async () => false;
@@ -109,6 +128,10 @@ async function searchHistory(
       }
     }
     deletion ??= beforeGap?.deletion;
+    lacksMark &&= !after.changes.some(
+      ({ key, revision, kind }) =>
+        kind === 'mark' && key === resumes?.mark.key && revision === resumes.mark.revision,
+    );
     for (let change = after.changes.pop(); change !== undefined; change = after.changes.pop()) {
       if (deletion !== undefined) deletion.addEarlier(change);
       else if (isDeleting(change)) deletion = new Deletion(change, selectedNamespaceKey);
@@ -119,9 +142,10 @@ async function searchHistory(
       const reason = `the change log lacks ${revisions(gap.from, gap.to)}`;
       throw (deletion ?? ignored) ? unknownStartError(reason) : noDeletionError(gap.to, reason);
     }
-    const isLast = index === history.snapshots.length - 1 || gap !== undefined;
+    const isLast = index === snapshots.length - 1 || gap !== undefined;
     const needsOlder = mayStartEarlier || markedRevision <= snapshot.record.revision;
     if (deletion === undefined || (needsOlder && !isLast)) continue;
+    if (lacksMark) break;
     const found =
       beforeGap !== undefined && deletion.start.isInGap
         ? beforeGap
@@ -130,14 +154,27 @@ async function searchHistory(
       .decidingKeys()
       .some((key) => isTransient(key, found.values.get(key), selector));
     if (hasTransient && !countsRoutine && !readsSnapshots) {
+      if (resumes) break;
       return searchHistory(history, selector, context, { countsRoutine, readsSnapshots: true });
     }
     const marked = [...deletion.openKeys].find((key) => isMarkedForDeletion(found.values.get(key)));
     if (marked === undefined) return { ...requireReadable(found, root, context), ignored };
     markedRevision = found.values.get(marked)?.modRevision ?? Infinity;
-    if (isLast) throw alreadyMarkedError(marked, found.revision);
+    if (!isLast) continue;
+    const error = alreadyMarkedError(marked, found.revision);
+    const earlier = gap === undefined ? lineageBefore(history, context) : undefined;
+    if (earlier === undefined) throw error;
+    const open = { deletion, mark: { key: marked, revision: markedRevision }, ignored, error };
+    return searchHistory(earlier, selector, context, { ...mode, resumes: open });
   }
+  if (resumes) throw resumes.error;
   return ignored !== undefined;
+}
+
+/** Returns the previous lineage of `e2d backup`, which can start a new one at any time. */
+function lineageBefore(history: History, { lived }: SearchContext): History | undefined {
+  const earlier = lived[lived.indexOf(history) + 1];
+  return earlier?.heir && mayOverlap(earlier.heir) && !earlier.clones ? earlier : undefined;
 }
 
 function alreadyMarkedError(key: string, revision: number): E2dError {

@@ -42,7 +42,7 @@ export async function backupOf(...parts: readonly Part[]) {
       new Map(fetched.map(([key, value]) => [key, markOf(Buffer.from(value), key)])),
   );
   vi.mocked(database.readVersionsAt).mockImplementation(async (_, { revision, isWanted, keep }) => {
-    const version = { createRevision: 1, modRevision: 1, version: 1 };
+    const version = { createRevision: 1, modRevision: revision, version: 1 };
     const wanted = fetched.filter(([key]) => isWanted(key));
     const versions = wanted.map(([key, text]) => [
       key,
