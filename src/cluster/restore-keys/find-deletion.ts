@@ -1,6 +1,5 @@
 import type { StoredRevision } from '../../../machines/backup/change-log-segments.ts';
-import { mayOverlap } from '../../../machines/backup/graph/external-lineages.ts';
-import type { History } from '../../../machines/backup/graph/histories.ts';
+import { externalClusterOf, type History } from '../../../machines/backup/graph/histories.ts';
 import { revisions } from '../../../machines/backup/planner/refusals.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import { type E2dEntry, takenAtMs } from '../../../machines/backup/snapshot-order.ts';
@@ -72,7 +71,7 @@ interface SearchMode {
 /** A deletion that was already under way when a lineage began. */
 interface OpenDeletion {
   readonly deletion: Deletion;
-  /** A write that marked an object. An earlier lineage without it may be another history. */
+  /** The object's last write. If the earlier lineage ends with another, it is another history. */
   readonly mark: Pick<KeyChange, 'key' | 'revision'>;
   readonly ignored: KeyChange | undefined;
   readonly error: E2dError;
@@ -94,7 +93,7 @@ async function searchHistory(
   let deletion = resumes?.deletion;
   let ignored = resumes?.ignored;
   let markedRevision = resumes?.mark.revision ?? Infinity;
-  let lacksMark = resumes !== undefined;
+  let lastOfMarkedKey: KeyChange | undefined;
   let beforeGap: GapSearch['found'];
   const lookInGap = async (ends: GapEnds) => {
     const gapMode = { countsRoutine, namespaceKey: selectedNamespaceKey };
@@ -128,10 +127,7 @@ async function searchHistory(
       }
     }
     deletion ??= beforeGap?.deletion;
-    lacksMark &&= !after.changes.some(
-      ({ key, revision, kind }) =>
-        kind === 'mark' && key === resumes?.mark.key && revision === resumes.mark.revision,
-    );
+    lastOfMarkedKey ??= after.changes.findLast(({ key }) => key === resumes?.mark.key);
     for (let change = after.changes.pop(); change !== undefined; change = after.changes.pop()) {
       if (deletion !== undefined) deletion.addEarlier(change);
       else if (isDeleting(change)) deletion = new Deletion(change, selectedNamespaceKey);
@@ -145,7 +141,7 @@ async function searchHistory(
     const isLast = index === snapshots.length - 1 || gap !== undefined;
     const needsOlder = mayStartEarlier || markedRevision <= snapshot.record.revision;
     if (deletion === undefined || (needsOlder && !isLast)) continue;
-    if (lacksMark) break;
+    if (resumes && !isMark(lastOfMarkedKey, resumes.mark)) break;
     const found =
       beforeGap !== undefined && deletion.start.isInGap
         ? beforeGap
@@ -162,8 +158,10 @@ async function searchHistory(
     markedRevision = found.values.get(marked)?.modRevision ?? Infinity;
     if (!isLast) continue;
     const error = alreadyMarkedError(marked, found.revision);
-    const earlier = gap === undefined ? lineageBefore(history, context) : undefined;
-    if (earlier === undefined) throw error;
+    const earlier = lineageBefore(history, context);
+    // Other keys may have been written between the lineages, so one key must decide the start.
+    const isOfOneKey = deletion.isOfNamespace || deletion.keys.size === 1;
+    if (earlier === undefined || gap !== undefined || !isOfOneKey) throw error;
     const open = { deletion, mark: { key: marked, revision: markedRevision }, ignored, error };
     return searchHistory(earlier, selector, context, { ...mode, resumes: open });
   }
@@ -171,10 +169,17 @@ async function searchHistory(
   return ignored !== undefined;
 }
 
-/** Returns the previous lineage of `e2d backup`, which can start a new one at any time. */
+function isMark(change: KeyChange | undefined, { revision }: OpenDeletion['mark']): boolean {
+  return change?.kind === 'mark' && change.revision === revision;
+}
+
+/** Returns the same cluster's previous lineage of `e2d backup`, which can start one at any time. */
 function lineageBefore(history: History, { lived }: SearchContext): History | undefined {
   const earlier = lived[lived.indexOf(history) + 1];
-  return earlier?.heir && mayOverlap(earlier.heir) && !earlier.clones ? earlier : undefined;
+  const clusterId = externalClusterOf([history])?.clusterId;
+  if (earlier === undefined || earlier.clones !== undefined || clusterId === undefined)
+    return undefined;
+  return externalClusterOf([earlier])?.clusterId === clusterId ? earlier : undefined;
 }
 
 function alreadyMarkedError(key: string, revision: number): E2dError {

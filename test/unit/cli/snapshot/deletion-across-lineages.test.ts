@@ -21,7 +21,7 @@ const rest = { 102: del(prices), 103: del(shop) };
 async function previewAfter(changesOfFirst: object, markRevision = 11) {
   const { call } = await backupOf(
     [start(0, 10), before, changesOfFirst],
-    [start(101, markRevision), { ...before, [shop]: marked }, rest],
+    [start(101, markRevision), { ...before, [shop]: marked }, rest, markRevision],
   );
   return call('restore-keys', '--namespace', 'shop', '--dry-run', '--json');
 }
@@ -43,4 +43,29 @@ test.each([
   const { exit, out, err } = await previewAfter(changes, 12);
   expect(exit).toBe(1);
   expect(out + err).toContain('does not have the revision that marked it');
+});
+
+test('S26: a namespace that was recreated in a discarded history is not restored', async () => {
+  const recreated = putOf(shop, object('Namespace', { uid: 'another' }));
+  const discarded = { 96: putOf('/other', 'x'), 97: mark, 98: del(shop), 99: recreated };
+  const { call } = await backupOf(
+    [start(0, 10), before, discarded],
+    [start(101, 20), { ...before, [shop]: marked }, rest, 12],
+  );
+  const { exit, err } = await call('restore-keys', '--namespace', 'shop', '--dry-run');
+  expect(exit).toBe(1);
+  expect(err).toContain('does not have the revision that marked it');
+});
+
+test('S26: several keys do not take their start from before a gap', async () => {
+  const [a, b] = ['/registry/configmaps/shop/a', '/registry/configmaps/shop/b'];
+  const markOf = (key: string) => putOf(key, marked, { version: 2 });
+  const plain = object('ConfigMap');
+  const { call } = await backupOf(
+    [start(0, 10), { [a]: plain, [b]: plain }, { 1: markOf(b), 2: del(b), 99: markOf(a) }],
+    [start(101, 20), { [a]: marked, [b]: plain }, { 102: del(b), 103: del(a) }, 13],
+  );
+  const { exit, err } = await call('restore-keys', a, b, '--dry-run');
+  expect(exit).toBe(1);
+  expect(err).toContain('does not have the revision that marked it');
 });

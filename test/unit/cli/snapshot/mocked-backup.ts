@@ -14,7 +14,12 @@ import { type StoredHistory, storeOf, taken } from './stored-history.ts';
 // A test file that uses this must mock the modules whose functions it replaces.
 
 type Keys = Readonly<Record<string, string>>;
-type Part = readonly [snapshot: SnapshotRecord, keys: Keys, changes?: StoredHistory[1]];
+type Part = readonly [
+  snapshot: SnapshotRecord,
+  keys: Keys,
+  changes?: StoredHistory[1],
+  modRevision?: number,
+];
 
 /** The first snapshot of a lineage of `e2d backup`, taken in this second. */
 export const start = (count: number, revision: number) =>
@@ -29,8 +34,11 @@ export async function backupOf(...parts: readonly Part[]) {
   const store = await storeOf(...parts.map(([one, , changes = {}]) => [one, changes] as const));
   onTestFinished(() => rm(store, { recursive: true }));
   let fetched: [string, string][] = [];
+  let modRevision = 1;
   vi.mocked(fetchSnapshot).mockImplementation(async ({ id }) => {
-    fetched = Object.entries(parts.find(([one]) => one.id === id)?.[1] ?? {});
+    const part = parts.find(([one]) => one.id === id);
+    fetched = Object.entries(part?.[1] ?? {});
+    modRevision = part?.[3] ?? 1;
     return undefined as never;
   });
   vi.mocked(database.readKeyAt).mockImplementation(async (_, { key }) => {
@@ -42,7 +50,7 @@ export async function backupOf(...parts: readonly Part[]) {
       new Map(fetched.map(([key, value]) => [key, markOf(Buffer.from(value), key)])),
   );
   vi.mocked(database.readVersionsAt).mockImplementation(async (_, { revision, isWanted, keep }) => {
-    const version = { createRevision: 1, modRevision: revision, version: 1 };
+    const version = { createRevision: 1, modRevision, version: 1 };
     const wanted = fetched.filter(([key]) => isWanted(key));
     const versions = wanted.map(([key, text]) => [
       key,
