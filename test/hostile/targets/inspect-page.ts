@@ -57,12 +57,13 @@ function checkResponse(response: string, input: string, { server, cookie }: Sess
     throw new Error('somebody was let in');
   }
   if (sentSecrets.length === 0 && response.includes(body)) throw new Error('the page was shown');
-  const withPolicy = response
-    .split(/^(?=HTTP\/1\.1 )/m)
-    .filter((one) => /\n[^\r]*'none'/.test(one));
+  const answers = response.split(/^(?=HTTP\/1\.1 )/m);
+  const withPolicy = answers.filter((one) => /\n[^\r]*'none'/.test(one));
   const lacksPolicy = statuses.filter((status) => status === '200').length > withPolicy.length;
   if (lacksPolicy) throw new Error('an answer without a policy');
-  if (response.length > 1_000_000) throw new Error(`an answer of ${response.length} characters`);
+  const oversized = answers.find((one) => one.length > 1_000_000);
+  if (oversized !== undefined) throw new Error(`an answer of ${oversized.length} characters`);
+  if (answers.length > input.split('\n').length) throw new Error('more answers than requests');
 }
 
 function requests(): Target {
