@@ -2,7 +2,7 @@ import type { DataOwner } from '../../../../machines/disk-facts.ts';
 import type { CallOptions, EtcdEndpoint } from './endpoint.ts';
 import type { EndpointPool } from './endpoint-pool.ts';
 import { EtcdError, toEtcdError } from './etcd-error.ts';
-import { endpointMethods } from './read-only-endpoint.ts';
+import { methodsThrough, type Send } from './read-only-endpoint.ts';
 
 export interface OwnEtcd {
   readonly clientUrl: string;
@@ -68,29 +68,26 @@ function checkedEndpoint(localEtcd: OwnEtcd, open: () => EtcdEndpoint): EtcdEndp
     });
     return checking;
   };
-  const checked = endpointMethods.map((name) => [
-    name,
-    async (...args: readonly unknown[]) => {
-      const lastResponder = selfIdentifyingReads.has(name)
-        ? (open().lastResponder?.() ?? null)
-        : null;
-      const isCheckedAfter =
-        lastResponder !== null && isOwner(lastResponder, await localEtcd.owner());
-      if (!isCheckedAfter) await check();
-      const endpoint = open();
-      const response: Promise<unknown> = Reflect.apply(endpoint[name], endpoint, args);
-      if (!isCheckedAfter) return response;
-      const result = await response.catch(async (error: unknown) => {
-        // An error has no header, and may be the other etcd's too.
-        if (!['aborted', 'deadline'].includes(toEtcdError(error).code)) await check();
-        throw error;
-      });
-      if (!isOwner(endpoint.lastResponder?.() ?? null, lastResponder)) await check();
-      return result;
-    },
-  ]);
+  const send: Send = async (name, args) => {
+    const lastResponder = selfIdentifyingReads.has(name)
+      ? (open().lastResponder?.() ?? null)
+      : null;
+    const isCheckedAfter =
+      lastResponder !== null && isOwner(lastResponder, await localEtcd.owner());
+    if (!isCheckedAfter) await check();
+    const endpoint = open();
+    const response: Promise<unknown> = Reflect.apply(endpoint[name], endpoint, args);
+    if (!isCheckedAfter) return response;
+    const result = await response.catch(async (error: unknown) => {
+      // An error has no header, and may be the other etcd's too.
+      if (!['aborted', 'deadline'].includes(toEtcdError(error).code)) await check();
+      throw error;
+    });
+    if (!isOwner(endpoint.lastResponder?.() ?? null, lastResponder)) await check();
+    return result;
+  };
   return {
-    ...(Object.fromEntries(checked) as Pick<EtcdEndpoint, (typeof endpointMethods)[number]>),
+    ...methodsThrough(send),
     url: localEtcd.clientUrl,
     status,
     // The check would time out on a slow disk, and the metrics name their member anyway.

@@ -50,11 +50,15 @@ export const isReadOnlyMethod: Readonly<Record<Method, boolean>> = {
   deleteRole: false,
 };
 
-/** The names of all endpoint methods that send a request. */
-export const endpointMethods = [
-  ...(Object.keys(isReadOnlyMethod) as Method[]),
-  'transact',
-] as const;
+/** Makes the request that an endpoint method was called for. */
+export type Send = (method: Method | 'transact', args: readonly unknown[]) => Promise<unknown>;
+
+/** Returns all endpoint methods that make a request, each of which calls `send`. */
+export function methodsThrough(send: Send): Pick<EtcdEndpoint, Method | 'transact'> {
+  const names = [...(Object.keys(isReadOnlyMethod) as Method[]), 'transact' as const];
+  const methods = names.map((name) => [name, (...args: unknown[]) => send(name, args)]);
+  return Object.fromEntries(methods) as Pick<EtcdEndpoint, Method | 'transact'>;
+}
 
 /**
  * Creates a pool of read-only endpoints. `onRefused` is called for every attempted write, even if

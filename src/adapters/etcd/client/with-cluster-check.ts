@@ -1,9 +1,7 @@
 import type { ClusterId } from '../../../../machines/facts.ts';
 import { wrongClusterError } from './connection.ts';
 import type { CallOptions, EtcdEndpoint } from './endpoint.ts';
-import { endpointMethods, isReadOnlyCall } from './read-only-endpoint.ts';
-
-type Method = (typeof endpointMethods)[number];
+import { isReadOnlyCall, methodsThrough, type Send } from './read-only-endpoint.ts';
 
 /**
  * Wraps another member's endpoint so that it checks the cluster ID before every write (S22). Work
@@ -16,7 +14,7 @@ export function withClusterCheck(
   clusterId: ClusterId | null,
 ): EtcdEndpoint {
   if (clusterId === null) return endpoint;
-  const send = async (method: Method, args: readonly unknown[]): Promise<unknown> => {
+  const send: Send = async (method, args) => {
     // A renewal must be quick, and changes nothing in an etcd that lacks the lease.
     if (!isReadOnlyCall(method, args) && method !== 'renewLease') {
       // Every method takes its options last.
@@ -25,10 +23,5 @@ export function withClusterCheck(
     }
     return Reflect.apply(endpoint[method], endpoint, args);
   };
-  const methods = endpointMethods.map((name) => [name, (...args: unknown[]) => send(name, args)]);
-  return {
-    ...(Object.fromEntries(methods) as Pick<EtcdEndpoint, Method>),
-    url: endpoint.url,
-    close: () => endpoint.close(),
-  };
+  return { ...methodsThrough(send), url: endpoint.url, close: () => endpoint.close() };
 }

@@ -1,8 +1,6 @@
 import type { EtcdEndpoint } from './endpoint.ts';
 import { toEtcdError, wasNeverSent } from './etcd-error.ts';
-import { endpointMethods, isReadOnlyCall } from './read-only-endpoint.ts';
-
-type Method = (typeof endpointMethods)[number];
+import { isReadOnlyCall, methodsThrough, type Send } from './read-only-endpoint.ts';
 
 /**
  * Wraps an endpoint so that it moves to another member when this one stops, as it does in a rolling
@@ -13,7 +11,7 @@ export function withFailover(
   findMember: () => Promise<EtcdEndpoint>,
 ): EtcdEndpoint {
   let current = first;
-  async function send(method: Method, args: readonly unknown[]): Promise<unknown> {
+  const send: Send = async (method, args) => {
     try {
       return await Reflect.apply(current[method], current, args);
     } catch (error) {
@@ -23,10 +21,9 @@ export function withFailover(
       current = await findMember().catch(() => Promise.reject(error));
       return Reflect.apply(current[method], current, args);
     }
-  }
-  const methods = endpointMethods.map((name) => [name, (...args: unknown[]) => send(name, args)]);
+  };
   return {
-    ...(Object.fromEntries(methods) as Pick<EtcdEndpoint, Method>),
+    ...methodsThrough(send),
     get url() {
       return current.url;
     },
