@@ -195,7 +195,10 @@ function backupRemedies({
     // No retry answers this question. A wait with a command alerts an operator.
     return adviceOf(remedies);
   }
-  const when = 'If they are permanently lost';
+  const when =
+    fault.code === 'E2D_SNAPSHOT_UNKNOWN'
+      ? 'To choose a lineage or another snapshot'
+      : 'If they are permanently lost';
   return {
     remedies: [
       takeAction('repair-backup-store', repairsByCode[fault.code] ?? replaceFiles),

@@ -68,6 +68,10 @@ describe('a waiting node reports the reason and the rule', () => {
       remedies,
     });
 
+    // A store with several lineages may have lost nothing.
+    const unknown = lost('b').fails('chooseSnapshot', 'E2D_SNAPSHOT_UNKNOWN');
+    expect(waitingFor(unknown.snapshot)?.remedies?.[1]?.text).toMatch(/^To choose a lineage/);
+
     // S35: nothing is missing from a forked or unverified backup, and both points are offered.
     for (const code of ['E2D_CHAIN_FORKED', 'E2D_CHAIN_UNVERIFIED']) {
       const { snapshot } = lost('b').fails('chooseSnapshot', code);
