@@ -1,4 +1,5 @@
 import { keepingBranches } from '../../../../machines/backup/branch-retention.ts';
+import { isListedAsEncrypted } from '../../../../machines/backup/encryption.ts';
 import { ownAncestorsOf } from '../../../../machines/backup/graph/copies.ts';
 import { lineagesIn, snapshotsOf } from '../../../../machines/backup/graph/graph.ts';
 import { historiesIn } from '../../../../machines/backup/graph/histories.ts';
@@ -65,7 +66,7 @@ export interface PruneReport {
   readonly failed: readonly Removal[];
   /** The snapshots that the storage service has locked. They are removed after the lock expires. */
   readonly locked: readonly Removal[];
-  /** Problems found while listing. The affected directories are skipped, and therefore kept. */
+  /** Warnings, such as directories that could not be read and are therefore kept. */
   readonly problems: readonly string[];
   /** Since when every revision can be restored. Absent without a change log or at a final gap. */
   readonly reachableFrom?: string;
@@ -217,15 +218,43 @@ async function planPruning(
     backup,
     changeLogs,
     ancestors,
-    problems: [...listing.problems, ...(isWaiting ? [waiting] : [])],
+    problems: [
+      ...listing.problems,
+      ...(isWaiting ? [waiting] : []),
+      ...missingKeyWarnings(plan, entries, keys),
+    ],
   };
+}
+
+/** Returns the IDs of the snapshots that a plan removes, or whose change logs it removes. */
+function affectedBy({ verdicts, unchained }: RetentionPlan): ReadonlySet<string> {
+  return new Set([...verdicts.filter(({ keep }) => !keep).map(({ id }) => id), ...unchained]);
+}
+
+/** S35: this only warns, because scripts for earlier releases prune without a key. */
+function missingKeyWarnings(
+  plan: RetentionPlan,
+  entries: readonly SnapshotEntry[],
+  keys: readonly SnapshotKey[],
+): readonly string[] {
+  const affected = affectedBy(plan);
+  const needed = entries
+    .filter(isListedAsEncrypted)
+    .filter(({ id }) => affected.has(id))
+    .map(({ record }) => record.encryptionKeyId);
+  return [...new Set(needed)]
+    .filter((keyId) => !keys.some(({ id }) => id === keyId))
+    .map(
+      (keyId) =>
+        `Without the encryption key ${keyId}, e2d cannot always detect a forked backup, and may ` +
+        'prune one of its histories too early. Pass --snapshot-decryption-key-file when you prune.',
+    );
 }
 
 /** Looking for a fork costs downloads, so only the histories that would lose something are read. */
 async function planWithForks(request: RetentionRequest, backup: BackupReader) {
   let plan = planRetention(request);
-  const pruned = plan.verdicts.filter(({ keep }) => !keep).map(({ id }) => id);
-  const affected = new Set([...pruned, ...plan.unchained]);
+  const affected = affectedBy(plan);
   for (const history of historiesIn(request.entries)) {
     if (!history.snapshots.some(({ id }) => affected.has(id))) continue;
     const branches = await backup.branches(history, {

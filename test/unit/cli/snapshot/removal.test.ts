@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { keyFromFile } from '../../../../src/cluster/backup/formats/snapshot-key.ts';
 import { nights } from '../../../support/built-backup.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 import { narrowTo } from '../../../support/narrow-terminal.ts';
@@ -12,14 +13,20 @@ import {
   DAY_MS,
   HOUR_MS,
   objectsOf,
+  type RecordOverrides,
 } from '../../cluster/backup/listing/build-entries.ts';
 
 /** A backup store with six snapshots from the last hours. Their policy keeps them for a year. */
-async function storeOfSix() {
+async function storeOfSix(fields: RecordOverrides = {}) {
   const directory = temporaryDirectory('removal');
   const retention = { allMs: 365 * DAY_MS, hourlyMs: 0, dailyMs: 0, count: null };
   const records = [6, 5, 4, 3, 2, 1].map((hours) =>
-    buildRecord({ takenAtMs: Date.now() - hours * HOUR_MS, revision: 100 - hours, retention }),
+    buildRecord({
+      takenAtMs: Date.now() - hours * HOUR_MS,
+      revision: 100 - hours,
+      retention,
+      ...fields,
+    }),
   );
   for (const [key, content] of records.flatMap((record) => Object.entries(objectsOf(record)))) {
     await mkdir(dirname(join(directory, key)), { recursive: true });
@@ -61,7 +68,7 @@ test('a refused prune prints the full command that forces it, also on a narrow t
   expect(pruned).toMatchObject({ exit: 0, out: expect.stringContaining('5 removed') });
 });
 
-test('S21: prune takes the key that it needs to find a fork in an encrypted backup', async () => {
+test('S35: prune takes the key that it needs to find a fork in an encrypted backup', async () => {
   const { store } = await storeOfSix();
   const key = join(temporaryDirectory('removal'), 'backup.key');
   const call = ['snapshot', 'prune', '--dry-run', '--lineage=oak', '--snapshot-backup-url', store];
@@ -69,6 +76,23 @@ test('S21: prune takes the key that it needs to find a fork in an encrypted back
   expect(await prune()).toMatchObject({ exit: 1, err: expect.stringContaining(key) });
   await writeFile(key, randomBytes(32), { mode: 0o600 });
   expect(await prune()).toMatchObject({ exit: 0 });
+});
+
+test('S35: prune warns if it lacks the key of a snapshot that it would remove', async () => {
+  const key = join(temporaryDirectory('removal'), 'backup.key');
+  await writeFile(key, randomBytes(32), { mode: 0o600 });
+  const { id } = await keyFromFile(key);
+  const { store } = await storeOfSix({ encryptionKeyId: id });
+  const call = ['snapshot', 'prune', '--dry-run', '--lineage=oak', '--snapshot-backup-url', store];
+  const keepThree = [...call, '--snapshot-keep-count=3'];
+  expect(await callE2d(...keepThree)).toMatchObject({
+    exit: 0,
+    out: expect.stringContaining('3 would be removed'),
+    err: expect.stringContaining(`Warning: Without the encryption key ${id}`),
+  });
+  const withKey = await callE2d(...keepThree, '--snapshot-decryption-key-file', key);
+  expect(withKey).toMatchObject({ exit: 0, err: '' });
+  expect(await callE2d(...call, '--snapshot-keep-count=6')).toMatchObject({ exit: 0, err: '' });
 });
 
 test('S6: prune removes snapshots of ancestors only with --snapshot-prune-ancestors', async () => {
