@@ -69,9 +69,9 @@ export function lastError(tail: string): string | null {
 
 function errorOf(line: string): ExitLogLine | null {
   if (!line.startsWith('{')) return parseExitLine(line);
-  const parsed = logLine.safeParse(jsonOrNull(line));
-  if (!parsed.success) return null;
-  const { level, msg, error } = parsed.data;
+  const parsed = parseJsonLine(line);
+  if (parsed === null) return null;
+  const { level, msg, error } = parsed;
   const fatal = fatalLevels.has(level);
   if (!fatal && level !== 'error' && !fatalMessages.has(msg)) return null;
   return { text: (error === undefined ? msg : `${msg}: ${error}`).slice(0, maxTextLength), fatal };
@@ -111,9 +111,9 @@ function parseExitLine(line: string): ExitLogLine | null {
       ? { text: sanitize(line.slice(0, maxTextLength)), fatal: true }
       : null;
   }
-  const parsed = logLine.safeParse(jsonOrNull(line));
-  if (!parsed.success) return null;
-  const { level, msg, error, ...fields } = parsed.data;
+  const parsed = parseJsonLine(line);
+  if (parsed === null) return null;
+  const { level, msg, error, ...fields } = parsed;
   const fatal = fatalLevels.has(level);
   if (!fatal && !fatalMessages.has(msg)) return null;
   const extraFields = Object.entries(fields)
@@ -121,6 +121,12 @@ function parseExitLine(line: string): ExitLogLine | null {
     .map(([name, value]) => `${name}=${valueText(value)}`);
   const text = [error === undefined ? msg : `${msg}: ${error}`, ...extraFields].join(' ');
   return { text: sanitize(text.slice(0, maxTextLength)), fatal };
+}
+
+function parseJsonLine(line: string): z.infer<typeof logLine> | null {
+  // A failed parse is slow, and a damaged log can have thousands of short lines.
+  if (!line.includes('"level"') || !line.includes('"msg"')) return null;
+  return logLine.safeParse(jsonOrNull(line)).data ?? null;
 }
 
 /** Returns a field's value as text, or `?` if it is nested too deeply to serialize. */

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { classifyExit } from '../../../../../src/adapters/etcd/process/classify-exit.ts';
 
 const logs = join(import.meta.dirname, '../../../../fixtures/etcd-logs');
@@ -198,6 +198,14 @@ describe('an exit for an unknown reason', () => {
     const reason = classifyExit({ code: 2, signal: null }, log);
     expect(reason.sentence).toContain('failed to apply');
     expect(JSON.stringify(reason)).not.toContain('hunter2');
+  });
+
+  test('skips fragments of lines without parsing each one', () => {
+    const parse = vi.spyOn(JSON, 'parse');
+    onTestFinished(() => parse.mockRestore());
+    const log = `${line('fatal', 'the cause')}\n${'{"l\n'.repeat(1_000)}`;
+    expect(classifyExit({ code: 2, signal: null }, log).sentence).toContain('the cause');
+    expect(parse.mock.calls.length).toBeLessThan(10);
   });
 
   test('S20: never cuts a word, so that a secret flag value can still be redacted', () => {
