@@ -86,8 +86,9 @@ function requesterOf(report: StatusReport | null, { listing }: BackupReader): Re
   const lineages = [report?.cluster.successor?.lineage, report?.cluster.lineage].filter(
     (name): name is string => typeof name === 'string' && hasLineage(listing.entries, name),
   );
-  const etcdVersion = report?.etcd.version ?? anyEtcdVersion;
-  return { lineages, etcdVersion, nodes: report === null ? undefined : nodesIn(report) };
+  const nodes = report === null ? undefined : nodesIn(report);
+  // S15: a backup that needs a newer etcd still has its writes. The preflight checks the version.
+  return { lineages, etcdVersion: anyEtcdVersion, nodes };
 }
 
 /** S33: describes a node and its live peers. An earlier release does not report enough for that. */

@@ -9,6 +9,7 @@ import {
   bestPointFor,
   laterChangesWarnings,
   ownBestPointFor,
+  pointsGivenUp,
 } from '../../../../src/cluster/recovery/restore-point.ts';
 import { chooseFromListing } from '../../../../src/cluster/restore/choose-from-listing.ts';
 import { CopySource } from '../../../../src/cluster/restore/copy-source.ts';
@@ -150,4 +151,15 @@ test('a recovery and a copy are offered every write before a gap', async () => {
     openStore: async () => store.objects.open(),
   });
   expect(await statesIn((await source.read(signal)).point)).toEqual(['abc']);
+});
+
+test('S15: a node with an older etcd is told of the backups that a newer one wrote', async () => {
+  const { store, base, statesIn } = await backup();
+  await store.write(store.snapshotOf('abcdef', { etcdVersion: '3.7.3' }), 'abcdef');
+  const report = { ...degraded, etcd: { ...degraded.etcd, version: '3.6.14' } };
+  const best = await bestPointFor(report, await store.reader());
+  expect(await statesIn(best?.name)).toEqual(['abcdef']);
+  const older = await store.restore(`${base.id}@5`);
+  const givenUp = await pointsGivenUp(older, await store.reader(), report);
+  expect(givenUp.map(({ name }) => name)).toEqual([best?.name]);
 });
