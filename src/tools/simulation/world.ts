@@ -174,8 +174,12 @@ export class World implements SharedWorld {
     return this.#other && this.isOfOtherDeployment(host) ? this.#other : this;
   }
 
+  get machinesOfOtherDeployment(): readonly SimulatedMachine[] {
+    return this.#other?.machines ?? [];
+  }
+
   isOfOtherDeployment(host: string | undefined): boolean {
-    return this.#other?.machines.some(({ address }) => address === host) ?? false;
+    return this.machinesOfOtherDeployment.some(({ address }) => address === host);
   }
 
   /** Adds machines with new names and addresses. They only know of one another. */

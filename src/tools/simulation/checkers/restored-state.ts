@@ -18,8 +18,11 @@ export class RestoredStateChecker implements Checker {
     this.#world = world;
   }
 
-  check({ machines }: World): void {
-    for (const { disk } of machines) if (disk.data !== null) this.#seen.add(disk.data);
+  check({ machines, machinesOfOtherDeployment }: World): void {
+    // The other deployment's machines can become members, once they have lost their disks.
+    for (const { disk } of [...machines, ...machinesOfOtherDeployment]) {
+      if (disk.data !== null) this.#seen.add(disk.data);
+    }
   }
 
   happened(event: WorldEvent): void {
