@@ -3,7 +3,8 @@ import { chooseNextLeader, followedLeader } from '../../../machines/membership/s
 import { votersOf } from '../../../machines/quorum.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
-import { plainErrorOf } from '../../adapters/etcd/client/etcd-error.ts';
+import { EtcdError, plainErrorOf } from '../../adapters/etcd/client/etcd-error.ts';
+import { retryTimeouts } from '../../adapters/etcd/client/retry-timeouts.ts';
 import { handOverKey } from '../../adapters/etcd/e2d-keys/keys.ts';
 import {
   type MemberStatusResults,
@@ -22,7 +23,17 @@ export interface EtcdCluster {
  * If the local member is the leader, transfers leadership to the healthy voter with the longest
  * log, excluding the members in `leaving`.
  */
-export async function transferOwnLeadership(
+export function transferOwnLeadership(
+  cluster: EtcdCluster,
+  leaving: readonly MemberId[],
+  signal: AbortSignal,
+): Promise<{ readonly moved: boolean }> {
+  // From etcd 3.6, a status request waits for the current commit, so one slow sync can fail it.
+  // Longer timeouts would not do, because an unreachable voter would use up the caller's deadline.
+  return retryTimeouts(() => attemptTransfer(cluster, leaving, signal), signal);
+}
+
+async function attemptTransfer(
   { own: localEtcd, endpoints }: EtcdCluster,
   leaving: readonly MemberId[],
   signal: AbortSignal,
@@ -35,13 +46,16 @@ export async function transferOwnLeadership(
     linearizable: false,
   });
   const others = votersOf(members).filter(({ id }) => id !== memberId);
-  const { statuses, found: endpointsById } = await queryMembers(
-    { clusterId, members: others },
-    endpoints,
-    callOptions,
-  );
+  const {
+    statuses,
+    faults,
+    found: endpointsById,
+  } = await queryMembers({ clusterId, members: others }, endpoints, callOptions);
   const to = chooseNextLeader({ members, statuses }, memberId, leaving);
-  if (to === undefined) return { moved: false };
+  if (to === undefined) {
+    if (!Object.values(faults).some(({ code }) => code === 'deadline')) return { moved: false };
+    throw new EtcdError('deadline', 'No voter that could become the leader answered in time.');
+  }
   await localEtcd.moveLeader(to.id, { signal, timeoutMs: 2_000 });
   // The new leader's node removes the leaving members, and etcd has no event for an election. If
   // this write fails, that node notices at its next probe.

@@ -11,16 +11,23 @@ import { scriptedEndpoint, scriptedPool } from '../../adapters/etcd/scripted-end
 
 const { signal } = new AbortController();
 
-/** Three members with one leader. `onTransfer` handles a leadership transfer request. */
+/**
+ * Three members with one leader. `onTransfer` handles a leadership transfer request. Each name in
+ * `state.timeouts` makes one status request to that member time out.
+ */
 function clusterOf(leader: string, onTransfer: (cluster: { leader: string }, to: string) => void) {
-  const state = { leader };
+  const state = { leader, timeouts: [] as string[] };
   const endpoints = ['a', 'b', 'c'].map((name) =>
     scriptedEndpoint(clientUrlOf(name), {
       memberList: async () => ({ clusterId: 'c1', members: ['a', 'b', 'c'].map((n) => member(n)) }),
-      status: async () => ({
-        ...status(name, { leaderId: `m${state.leader}`, raftAppliedIndex: name === 'b' ? 9 : 10 }),
-        alarms: [],
-      }),
+      status: async () => {
+        if (state.timeouts.includes(name)) {
+          state.timeouts.splice(state.timeouts.indexOf(name), 1);
+          throw new EtcdError('deadline', `${name} did not answer in time`);
+        }
+        const raftAppliedIndex = name === 'b' ? 9 : 10;
+        return { ...status(name, { leaderId: `m${state.leader}`, raftAppliedIndex }), alarms: [] };
+      },
       moveLeader: async (to) => onTransfer(state, to),
     }),
   );
@@ -63,4 +70,26 @@ test('S25: a leaving leader skips voters that are also leaving', async () => {
   });
   expect(await transferOwnLeadership(cluster, ['mc'], signal)).toEqual({ moved: true });
   expect(state.leader).toBe('b');
+});
+
+test.each([
+  { slow: 'the leader', timeouts: ['a'], next: 'c' },
+  { slow: 'both followers', timeouts: ['b', 'c'], next: 'c' },
+  { slow: 'one follower', timeouts: ['c'], next: 'b' },
+])(
+  'S14: leadership is transferred despite a slow answer from $slow',
+  async ({ timeouts, next }) => {
+    const { state, cluster } = clusterOf('a', (led, to) => {
+      led.leader = to.slice(1);
+    });
+    state.timeouts.push(...timeouts);
+    expect(await transferOwnLeadership(cluster, [], signal)).toEqual({ moved: true });
+    expect(state.leader).toBe(next);
+  },
+);
+
+test('a transfer fails with the reason if no follower ever answers', async () => {
+  const { state, cluster } = clusterOf('a', () => {});
+  state.timeouts.push(...'bc'.repeat(10));
+  await expect(transferOwnLeadership(cluster, [], signal)).rejects.toThrow('answered in time');
 });
