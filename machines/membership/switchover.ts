@@ -55,19 +55,14 @@ export function decideSwitchover(
   );
 }
 
-/**
- * Returns the healthy follower of this leader that has the most advanced log, ignoring those in
- * `excludedIds`. Returns undefined if there is none.
- */
+/** Returns the healthy follower of this leader that has the most advanced log, if there is one. */
 export function chooseNextLeader(
   { members, statuses }: MemberView,
   leaderId: MemberId,
-  excludedIds: readonly MemberId[] = [],
 ): Member | undefined {
   const appliedIndex = ({ id }: Member) => statuses[id]?.raftAppliedIndex ?? 0;
   return votersOf(members)
     .filter(({ id }) => id !== leaderId && statuses[id]?.leaderId === leaderId)
-    .filter(({ id }) => !excludedIds.includes(id))
     .toSorted((a, b) => appliedIndex(b) - appliedIndex(a))[0];
 }
 

@@ -1,7 +1,7 @@
 import type { ErrorInfo, MemberId, MemberList } from '../../../machines/facts.ts';
 import { chooseNextLeader, followedLeader } from '../../../machines/membership/switchover.ts';
 import { votersOf } from '../../../machines/quorum.ts';
-import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
+import type { CallOptions, EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
 import { EtcdError, plainErrorOf } from '../../adapters/etcd/client/etcd-error.ts';
 import { retryTimeouts } from '../../adapters/etcd/client/retry-timeouts.ts';
@@ -23,45 +23,39 @@ export interface EtcdCluster {
  * If the local member is the leader, transfers leadership to the healthy voter with the longest
  * log, excluding the members in `leaving`.
  */
-export function transferOwnLeadership(
+export async function transferOwnLeadership(
   cluster: EtcdCluster,
   leaving: readonly MemberId[],
   signal: AbortSignal,
 ): Promise<{ readonly moved: boolean }> {
-  // From etcd 3.6, a status request waits for the current commit, so one slow sync can fail it.
-  // Longer timeouts would not do, because an unreachable voter would use up the caller's deadline.
-  return retryTimeouts(() => attemptTransfer(cluster, leaving, signal), signal);
-}
-
-async function attemptTransfer(
-  { own: localEtcd, endpoints }: EtcdCluster,
-  leaving: readonly MemberId[],
-  signal: AbortSignal,
-): Promise<{ readonly moved: boolean }> {
   const callOptions = { signal, timeoutMs: 1_000 };
-  const { memberId, leaderId } = await localEtcd.status(callOptions);
-  if (leaderId !== memberId) return { moved: false };
-  const { clusterId, members } = await localEtcd.memberList({
-    ...callOptions,
-    linearizable: false,
-  });
-  const others = votersOf(members).filter(({ id }) => id !== memberId);
-  const {
-    statuses,
-    faults,
-    found: endpointsById,
-  } = await queryMembers({ clusterId, members: others }, endpoints, callOptions);
-  const to = chooseNextLeader({ members, statuses }, memberId, leaving);
-  if (to === undefined) {
-    if (!Object.values(faults).some(({ code }) => code === 'deadline')) return { moved: false };
-    throw new EtcdError('deadline', 'No voter that could become the leader answered in time.');
-  }
-  await localEtcd.moveLeader(to.id, { signal, timeoutMs: 2_000 });
+  // From etcd 3.6, a status request waits for the current commit, so one slow sync can fail it.
+  // A longer timeout would wait longer for each dead voter. Two attempts fit `handOverDeadlineMs`.
+  const next = await retryTimeouts(() => findNextLeader(cluster, leaving, callOptions), signal, 2);
+  if (next === null) return { moved: false };
+  await cluster.own.moveLeader(next.id, { signal, timeoutMs: 2_000 });
   // The new leader's node removes the leaving members, and etcd has no event for an election. If
   // this write fails, that node notices at its next probe.
-  const newLeader = leaving.length === 0 ? undefined : endpointsById.get(to.id);
-  await newLeader?.put(handOverKey, to.id, callOptions).catch(() => undefined);
+  if (leaving.length > 0)
+    await next.endpoint?.put(handOverKey, next.id, callOptions).catch(() => undefined);
   return { moved: true };
+}
+
+/** Returns null if the local member is not the leader, or no other voter can take over. */
+async function findNextLeader(
+  { own: localEtcd, endpoints }: EtcdCluster,
+  leaving: readonly MemberId[],
+  callOptions: CallOptions,
+): Promise<{ readonly id: MemberId; readonly endpoint: EtcdEndpoint | undefined } | null> {
+  const { memberId, leaderId } = await localEtcd.status(callOptions);
+  if (leaderId !== memberId) return null;
+  const list = await localEtcd.memberList({ ...callOptions, linearizable: false });
+  const members = votersOf(list.members).filter(({ id }) => ![memberId, ...leaving].includes(id));
+  const answers = await queryMembers({ ...list, members }, endpoints, callOptions);
+  const next = chooseNextLeader({ members, statuses: answers.statuses }, memberId);
+  if (next !== undefined) return { id: next.id, endpoint: answers.found.get(next.id) };
+  if (!Object.values(answers.faults).some(({ code }) => code === 'deadline')) return null;
+  throw new EtcdError('deadline', 'No voter that could become the leader answered in time.');
 }
 
 /** The member list and the members' statuses. */

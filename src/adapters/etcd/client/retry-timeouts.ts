@@ -1,9 +1,11 @@
 import { EtcdError } from './etcd-error.ts';
 
-const maxAttempts = 3;
-
 /** Repeats `work` if a busy etcd answered too late. It must be safe to repeat. */
-export async function retryTimeouts<T>(work: () => Promise<T>, signal: AbortSignal): Promise<T> {
+export async function retryTimeouts<T>(
+  work: () => Promise<T>,
+  signal: AbortSignal,
+  maxAttempts = 3,
+): Promise<T> {
   for (let attempt = 1; ; attempt += 1) {
     try {
       return await work();

@@ -76,20 +76,27 @@ test.each([
   { slow: 'the leader', timeouts: ['a'], next: 'c' },
   { slow: 'both followers', timeouts: ['b', 'c'], next: 'c' },
   { slow: 'one follower', timeouts: ['c'], next: 'b' },
-])(
-  'S14: leadership is transferred despite a slow answer from $slow',
-  async ({ timeouts, next }) => {
-    const { state, cluster } = clusterOf('a', (led, to) => {
-      led.leader = to.slice(1);
-    });
-    state.timeouts.push(...timeouts);
-    expect(await transferOwnLeadership(cluster, [], signal)).toEqual({ moved: true });
-    expect(state.leader).toBe(next);
-  },
-);
+])('leadership is transferred despite a slow answer from $slow', async ({ timeouts, next }) => {
+  const { state, cluster } = clusterOf('a', (led, to) => {
+    led.leader = to.slice(1);
+  });
+  state.timeouts.push(...timeouts);
+  expect(await transferOwnLeadership(cluster, [], signal)).toEqual({ moved: true });
+  expect(state.leader).toBe(next);
+});
 
-test('a transfer fails with the reason if no follower ever answers', async () => {
+test('a transfer fails with the reason if the followers time out twice', async () => {
   const { state, cluster } = clusterOf('a', () => {});
-  state.timeouts.push(...'bc'.repeat(10));
+  state.timeouts.push('b', 'c', 'b', 'c');
   await expect(transferOwnLeadership(cluster, [], signal)).rejects.toThrow('answered in time');
+});
+
+test('a transfer that times out is not repeated, because each one pauses writes', async () => {
+  const requests = [];
+  const { cluster } = clusterOf('a', (_, to) => {
+    requests.push(to);
+    throw new EtcdError('deadline', 'leader transfer took too long');
+  });
+  await expect(transferOwnLeadership(cluster, [], signal)).rejects.toThrow('took too long');
+  expect(requests).toEqual(['mc']);
 });
