@@ -1,5 +1,6 @@
 import type { Platform } from '../advice/platform.ts';
 import { sayOn } from '../advice/render.ts';
+import { type Wording, words } from '../advice/wording.ts';
 import type { OperatorRestoreRequest } from '../facts.ts';
 import { isNodeOfReportedMember } from '../membership/members-without-e2d.ts';
 import type { StatusReport } from '../status-report.ts';
@@ -71,6 +72,13 @@ export function checkPeerDisks(
     .map((finding) => (joinsLater ? warning(finding.cause, finding.remedy) : finding));
 }
 
+/** S28: what to do if a backup was written by this newer etcd. */
+export function newerEtcdRemedy(written: string): Wording {
+  const version = written.split('.', 2).join('.');
+  // A node that has data keeps the cluster's version, whatever its own options say.
+  return words`${{ action: 'use-etcd', verb: 'restart', version }}, or choose another source. If the node keeps its older etcd, see docs/runbooks/the-etcd-version-is-incompatible.md.`;
+}
+
 function checkVersion(
   { name, etcdVersion: written }: RestoreSource,
   installed: string | null,
@@ -82,7 +90,7 @@ function checkVersion(
     return [
       blocker(
         `${name} was written by etcd ${written}, which the installed etcd ${installed} cannot read.`,
-        say`${{ action: 'use-etcd', verb: 'restart', version: written.split('.', 2).join('.') }}, or choose another source.`,
+        say`${newerEtcdRemedy(written)}`,
         'E2D_SNAPSHOT_NEWER',
       ),
     ];

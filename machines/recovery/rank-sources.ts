@@ -52,6 +52,8 @@ export interface StoredSource {
   readonly proof: 'proven' | 'inconclusive' | 'failed' | 'none';
   /** Why it cannot be restored on this node, or null if it can. */
   readonly obstacle: string | null;
+  /** The version of etcd that wrote it. Absent unless this node's etcd is too old to read it. */
+  readonly neededEtcd?: string | undefined;
 }
 
 export type Source =

@@ -79,7 +79,7 @@ function describeRecommendation({ best, withUnknownRevision }: RankedSources): s
     return `Recommended: none. ${describeUnknownData(withUnknownRevision)}.`;
   return best === null
     ? 'Recommended: none. No usable source is left.'
-    : `Recommended: ${sourceName(best.source)}. No other known source is more complete.`;
+    : `Recommended: ${sourceName(best.source)}. No other usable source is more complete.`;
 }
 
 /**

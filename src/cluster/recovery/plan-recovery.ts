@@ -2,6 +2,7 @@ import { runOn, runThere } from '../../../machines/advice/wording.ts';
 import { parseRestorePointName, parseSnapshotId } from '../../../machines/backup/snapshot-id.ts';
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/phrases.ts';
+import { newerEtcdRemedy } from '../../../machines/preflight/restore.ts';
 import {
   lossOf,
   type RankedSource,
@@ -101,10 +102,12 @@ export function chooseSource(
   }
   const snapshot = stored.find(named);
   if (snapshot.obstacle !== null) {
-    const why = snapshot.obstacle;
+    const { id, obstacle: why, neededEtcd: version } = snapshot;
     throw refused(
-      `Cannot use snapshot ${snapshot.id}: ${why}`,
-      'Choose another source with --source.',
+      `Cannot use snapshot ${id}: ${why}`,
+      version === undefined
+        ? 'Choose another source with --source.'
+        : say`${newerEtcdRemedy(version)}`,
     );
   }
   const source: Source = { kind: 'snapshot', snapshot };
@@ -185,8 +188,8 @@ interface RemedySources extends Pick<SourceChoice, 'commandFor'> {
 }
 
 /**
- * S28: returns a command for each source that `chooseSource` accepts by name, the most complete
- * first. Every restore raises the revision, so revisions also put lineages in order.
+ * S28: returns a command for each source that can be named, the most complete first. `point` may
+ * need a newer etcd. Every restore raises the revision, so revisions also put lineages in order.
  */
 export function sourceRemedies(
   { sources }: RankedSources,

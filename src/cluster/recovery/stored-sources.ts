@@ -1,4 +1,5 @@
 import { candidatesFor } from '../../../machines/backup/candidates.ts';
+import { needsNewerEtcd } from '../../../machines/backup/defects.ts';
 import { isListedAsEncrypted } from '../../../machines/backup/encryption.ts';
 import { hasLineage } from '../../../machines/backup/graph/graph.ts';
 import { lineagesSince } from '../../../machines/backup/graph/lineages.ts';
@@ -11,11 +12,12 @@ import { revisionReached } from '../../../machines/backup/stored-lineage.ts';
 import type { Identity } from '../../../machines/facts.ts';
 import { lineageOfNode } from '../../../machines/lifecycle/ancestry.ts';
 import { joinWithAnd } from '../../../machines/phrases.ts';
-import type { RestoreSource } from '../../../machines/preflight/restore.ts';
+import { newerEtcdRemedy, type RestoreSource } from '../../../machines/preflight/restore.ts';
 import type { StoredSource } from '../../../machines/recovery/rank-sources.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { say } from '../../base/errors/say.ts';
 import { checkedPlan, refusalToError } from '../backup/change-log/follow-plan.ts';
 import { nameOfPoint, parseRestoreRequest } from '../backup/change-log/point-names.ts';
 import type { BackupReader } from '../backup/listing/backup-reader.ts';
@@ -131,12 +133,16 @@ async function allSources(backup: BackupReader, query: RecoveryQuery): Promise<S
   const { shown } = best.kind === 'plan' ? await previewPlan(best, backup) : { shown: null };
   const sources = sourcesWith({ plan: best, shown }, backup, search);
   const listedUpTo = refusal ? newestListedRevision(lineage ?? '', backup) : 0;
+  const bestPoint = await ownBestPointFor(report, backup, parentLineage ?? null);
   const found = {
     ...sources,
     parentLineage,
     reached: Math.max(sources.reached, listedUpTo),
-    bestPoint: (await ownBestPointFor(report, backup, parentLineage ?? null)) ?? undefined,
-    warnings: [unplanned, unnamed].flatMap((error) => error?.message ?? []),
+    bestPoint: bestPoint ?? undefined,
+    warnings: [
+      ...[unplanned, unnamed].flatMap((error) => error?.message ?? []),
+      ...newerEtcdWarnings(bestPoint, etcd.version),
+    ],
   };
   if (named === null || named === 'this-node') return { ...found, ...(refusal && { refusal }) };
   const plan = named === 'latest' ? latest : await planOf(named);
@@ -235,6 +241,7 @@ export function sourcesOf(
     storedBytes: entry.storedBytes,
     // An operator may choose a snapshot of another lineage. The output shows its lineage.
     obstacle: isInLineage(stored, entry) ? (passedOver.get(entry.id) ?? null) : null,
+    neededEtcd: neededEtcdOf(entry, etcdVersion),
   });
   return {
     snapshots: entries.map(source),
@@ -244,6 +251,20 @@ export function sourcesOf(
     find: (text) => source(findEntry(entries, text)),
     sourceOf: (id) => backupSource(findEntry(entries, id)),
   };
+}
+
+function neededEtcdOf(entry: SnapshotEntry, installed: string | null): string | undefined {
+  if (entry.kind === 'single' || !needsNewerEtcd(entry, installed ?? '')) return undefined;
+  return (entry.kind === 'e2d' ? entry.record : entry).etcdVersion;
+}
+
+/** S15: the ranking leaves out what this node's etcd cannot read, although it may lose least. */
+function newerEtcdWarnings(point: BestPoint | null, installed: string | null): readonly string[] {
+  const version = point === null ? undefined : neededEtcdOf(point.entry, installed);
+  if (point === null || version === undefined) return [];
+  return [
+    say`Backup ${point.name} may be more complete than the usable sources, but needs etcd ${version}. ${newerEtcdRemedy(version)}`,
+  ];
 }
 
 function recordedFacts(

@@ -198,7 +198,7 @@ describe('the recovery sources of a cluster without quorum', () => {
   test('are listed with what each choice would lose', () => {
     expect(renderRecoverySources(view)).toBe(
       `Cluster cdf818194e3a8c32 (lineage l-1) has no quorum, as seen from this node.
-Recommended: data of m1 (this node). No other known source is more complete.
+Recommended: data of m1 (this node). No other usable source is more complete.
 
 SOURCE                                    TERM  INDEX  REVISION  SIZE      AGE  TESTED  WOULD LOSE
 data of m1 (this node)                    4     5100   4711      25.0 MiB  now  -       no known writes

@@ -4,13 +4,18 @@ import { E2dError, textWithRemedy } from '../../../../src/base/errors/e2d-error.
 import { renderApproval } from '../../../../src/cli/restore/preview.ts';
 import { BrokenChangeLogError } from '../../../../src/cluster/backup/change-log/segments/change-log-errors.ts';
 import { DigestError } from '../../../../src/cluster/backup/digests/digest-error.ts';
-import { sourceRemedies } from '../../../../src/cluster/recovery/plan-recovery.ts';
+import {
+  chooseSource,
+  recoveryViewOf,
+  sourceRemedies,
+} from '../../../../src/cluster/recovery/plan-recovery.ts';
 import {
   bestPointFor,
   laterChangesWarnings,
   ownBestPointFor,
   pointsGivenUp,
 } from '../../../../src/cluster/recovery/restore-point.ts';
+import { plannedSources } from '../../../../src/cluster/recovery/stored-sources.ts';
 import { chooseFromListing } from '../../../../src/cluster/restore/choose-from-listing.ts';
 import { CopySource } from '../../../../src/cluster/restore/copy-source.ts';
 import { RepeatedFailure } from '../../../../src/cluster/restore/repeated-failure.ts';
@@ -162,4 +167,40 @@ test('S15: a node with an older etcd is told of the backups that a newer one wro
   const older = await store.restore(`${base.id}@5`);
   const givenUp = await pointsGivenUp(older, await store.reader(), report);
   expect(givenUp.map(({ name }) => name)).toEqual([best?.name]);
+});
+
+function nodeOfOak(version: string) {
+  const cluster = { ...degraded.cluster, lineage: 'oak' };
+  return { ...degraded, cluster, etcd: { ...degraded.etcd, version } };
+}
+
+test('S28: a recovery from the suggested point names the etcd that it needs', async () => {
+  const { store, statesIn } = await backup();
+  await store.write(store.snapshotOf('abcdef', { etcdVersion: '3.7.3' }), 'abcdef');
+  const recover = async (version: string) => {
+    const report = nodeOfOak(version);
+    const reader = await store.reader();
+    const named = (await bestPointFor(report, reader))?.name;
+    const stored = await plannedSources(reader, { report, identity: null, named, nowMs: 0 });
+    const { ranked } = recoveryViewOf(report, { survivors: [], stored, movedAside: [] });
+    return chooseSource(ranked, stored, { named, commandFor: String }).source.snapshot.id;
+  };
+  expect(await recover('3.6.14').catch(textWithRemedy)).toContain(
+    'Restart e2d with --etcd-version 3.7, or choose another source',
+  );
+  expect(await statesIn(await recover('3.7.3'))).toEqual(['abcdef']);
+});
+
+test('S15: a recovery names the most complete backup, even if it needs a newer etcd', async () => {
+  const { store } = await backup();
+  const newest = store.snapshotOf('abcdef', { etcdVersion: '3.7.3' });
+  await store.write(newest, 'abcdef|g|h');
+  const warningsWith = async (version: string) => {
+    const query = { report: nodeOfOak(version), identity: null, named: 'this-node', nowMs: 0 };
+    return (await plannedSources(await store.reader(), query)).warnings;
+  };
+  const warning = (await warningsWith('3.6.14')).at(-1);
+  expect(warning).toContain('needs etcd 3.7.3. Restart e2d with --etcd-version 3.7,');
+  expect(warning).toContain(`Backup ${newest.id}@8 `);
+  expect(await warningsWith('3.7.3')).toEqual([]);
 });
