@@ -198,7 +198,7 @@ function backupRemedies({
   const when =
     fault.code === 'E2D_SNAPSHOT_UNKNOWN'
       ? 'To choose a lineage or another snapshot'
-      : 'If they are permanently lost';
+      : 'If that is not possible';
   return {
     remedies: [
       takeAction('repair-backup-store', repairsByCode[fault.code] ?? replaceFiles),

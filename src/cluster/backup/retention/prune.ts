@@ -246,8 +246,8 @@ function missingKeyWarnings(
     .filter((keyId) => !keys.some(({ id }) => id === keyId))
     .map(
       (keyId) =>
-        `Without the encryption key ${keyId}, e2d cannot always detect a forked backup, and may ` +
-        'prune one of its histories too early. Pass --snapshot-decryption-key-file when you prune.',
+        `Encryption key ${keyId} was not given. If the backup has two histories, pruning can ` +
+        'delete one too early. Pass that key with --snapshot-decryption-key-file.',
     );
 }
 

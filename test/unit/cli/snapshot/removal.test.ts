@@ -88,7 +88,7 @@ test('S35: prune warns if it lacks the key of a snapshot that it would remove', 
   expect(await callE2d(...keepThree)).toMatchObject({
     exit: 0,
     out: expect.stringContaining('3 would be removed'),
-    err: expect.stringContaining(`Warning: Without the encryption key ${id}`),
+    err: expect.stringContaining(`Warning: Encryption key ${id} was not given`),
   });
   const withKey = await callE2d(...keepThree, '--snapshot-decryption-key-file', key);
   expect(withKey).toMatchObject({ exit: 0, err: '' });
