@@ -94,12 +94,7 @@ export class AcknowledgedWrites implements Checker {
     const kept = new Set(successor.writes);
     // A cluster that is lost just after a roll-back may have stored only the undone history.
     // That excuses the loss of later writes, except those that a snapshot already held.
-    const undoneAtMs = world.etcd.acknowledged.find(
-      (write) =>
-        write.clusterId === successor.clusterId &&
-        world.isForgotten(write) &&
-        kept.has(writeName(write.key, write.value ?? '')),
-    )?.atMs;
+    const undoneAtMs = firstUndoneWriteIn(successor, world)?.atMs;
     const backedUp = this.#backedUpWrites.get(successor.sha256);
     const before = writes.filter((write) =>
       write.atMs <= (undoneAtMs ?? write.atMs)
@@ -120,6 +115,21 @@ export class AcknowledgedWrites implements Checker {
       `${first.revision}`;
     this.violations.push({ rule: 'S1', sentence: message, atMs: world.time.nowMs() });
   }
+}
+
+/**
+ * Returns the first write in a keyspace that a rollback undid. The surviving history can repeat a
+ * key and its value, so a write counts only if that history lacks it.
+ */
+function firstUndoneWriteIn(keyspace: Keyspace, world: World): AcknowledgedWrite | undefined {
+  const nameOf = ({ key, value }: AcknowledgedWrite) => writeName(key, value ?? '');
+  const writes = world.etcd.acknowledged.filter(
+    ({ clusterId, revision }) =>
+      clusterId === keyspace.clusterId && Number(revision) <= keyspace.revision,
+  );
+  const unexplained = new Set(keyspace.writes);
+  for (const write of writes) if (!world.isForgotten(write)) unexplained.delete(nameOf(write));
+  return writes.find((write) => unexplained.has(nameOf(write)));
 }
 
 function missingWrites(
