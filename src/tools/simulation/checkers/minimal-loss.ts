@@ -28,6 +28,10 @@ export class MinimalLossChecker implements Checker {
   /** The inventory from when the operator started the repair. */
   #beforeRepair: Inventory | null = null;
   #confirmed: (Inventory & { readonly loss: StatedLoss }) | null = null;
+  /** The snapshot that the latest request named, if that request came before the repair. */
+  #requestedId: string | null = null;
+  /** That snapshot, if it was chosen during the repair. */
+  #namedEarlier: RestoreSource | null = null;
 
   constructor(world: () => World) {
     this.#world = world;
@@ -50,6 +54,15 @@ export class MinimalLossChecker implements Checker {
     if (event.kind === 'operatorArrived') this.#beforeRepair = this.#takeInventory();
     if (event.kind === 'confirmed')
       this.#confirmed = { ...this.#takeInventory(), loss: event.loss };
+    if (event.kind === 'ordered') {
+      this.#requestedId = this.#beforeRepair === null ? event.order.snapshotId : null;
+      this.#namedEarlier = null;
+    }
+    if (event.kind === 'chosen' && this.#beforeRepair !== null) {
+      const source = { name: event.snapshotId, writes: new Set(event.keyspace.writes) };
+      const isRequested = event.order !== null && event.snapshotId === this.#requestedId;
+      this.#namedEarlier = isRequested ? source : null;
+    }
   }
 
   finish(world: World): void {
@@ -73,7 +86,9 @@ export class MinimalLossChecker implements Checker {
   }
 
   #avoidableLoss(served: ReadonlySet<string>): string | null {
-    const { histories = [], sources = [] } = this.#beforeRepair ?? {};
+    const { histories = [], sources: all = [] } = this.#beforeRepair ?? {};
+    // A remedy that only lets a waiting restore continue has not chosen its source.
+    const sources = this.#namedEarlier === null ? all : [this.#namedEarlier];
     return errorIfAllFail(histories, (history) => {
       const lost = missingFrom(served, history).length;
       const [best] = sources
