@@ -435,11 +435,15 @@ export function isRestoreRequested(facts: LifecycleFacts): boolean {
   return facts.order?.kind === 'approve' || isRequestedOnPeer;
 }
 
-/** Tells whether a peer coordinates a restore that includes this node. */
+/**
+ * Tells whether a peer coordinates a restore that includes this node. A launched plan is over, and
+ * its request does not count for the next loss (S4).
+ */
 function proposesRestoreWithUs({ liveness, plan }: Peer, { identity }: LifecycleFacts): boolean {
   const proposal = plan?.proposal;
   return (
     liveness === 'alive' &&
+    plan?.stage !== 'launched' &&
     proposal?.snapshot !== undefined &&
     proposal.nodeIds.includes(identity.nodeId)
   );

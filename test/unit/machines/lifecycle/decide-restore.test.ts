@@ -1197,3 +1197,13 @@ describe('for any facts', () => {
     );
   });
 });
+
+test.each([
+  ['acknowledged', `${restores} S4`],
+  ['launched', 'ask S4'],
+])('S4: with the manual policy, a peer’s %s restore request leads to "%s"', (stage, expected) => {
+  const coordinator = proposer('b', { ...snapshot, isOrdered: true });
+  const peers = [{ ...coordinator, plan: { ...coordinator.plan, stage } }, peer('c')];
+  const facts = lifecycleFacts({ peers, store: 'snapshot', restorePolicy: 'manual' });
+  expect(summarize(facts)).toBe(expected);
+});
