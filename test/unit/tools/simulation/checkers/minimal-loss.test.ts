@@ -10,7 +10,7 @@ import { clientOf, machineAt, resultOf, settledWorld, storeOf, withStore } from 
  * Returns a single-member cluster with a damaged disk. A later snapshot has a write that its first
  * snapshot lacks.
  */
-async function damagedCluster() {
+async function damagedCluster({ isOlderRequested = false } = {}) {
   const checker = new MinimalLossChecker(() => run.world);
   const run = await settledWorld([checker], { ...withStore, size: 1 });
   const { world, pass } = run;
@@ -20,6 +20,8 @@ async function damagedCluster() {
   await resultOf(run, clientOf(world, machine).put('only-on-disk', '2'), 50);
   inject(world, { kind: 'database-damaged', atMs: 0, forMs: 0, machines: [0], strength: 0 })?.();
   await pass(15_000);
+  const order = { kind: 'goBack', snapshotId: older, lineage: null } as const;
+  if (isOlderRequested) checker.happened({ kind: 'ordered', machine: machine.name, order });
   world.happened({ kind: 'operatorArrived' });
   const recover = async (...flags: string[]) => {
     await resultOf(run, runE2d(world, machine, ['recover', ...flags]), 15_000);
@@ -41,8 +43,11 @@ test('accepts the most complete source, although it lacks a write', async () => 
   expect(checker.wasNothingLeft).toBe(false);
 });
 
-test('rejects a worse source, even if the confirmation states its loss', async () => {
-  const { older, recover, verdict } = await damagedCluster();
+test.each([
+  ['the confirmation states its loss', false],
+  ['a request before the repair named it too', true],
+])('rejects a worse source, even if %s', async (_, isOlderRequested) => {
+  const { older, recover, verdict } = await damagedCluster({ isOlderRequested });
   await recover('--source', older);
   expect(verdict()).toEqual([expect.stringMatching(/lost 2 acknowledged .* lacked only 1$/)]);
 });
