@@ -357,8 +357,9 @@ function abandonedAt(
   { entries }: Snapshots,
   { requester: { lastSeen }, unusable }: EndOptions,
 ): number | null {
-  const restored =
-    lastSeen?.revision === undefined ? null : { ...lastSeen, revision: lastSeen.revision };
+  // S1: any other restore that this machine installed may have been abandoned.
+  const chosenRevision = lastSeen?.isChosen && lastSeen.revision;
+  const restored = lastSeen && chosenRevision ? { ...lastSeen, revision: chosenRevision } : null;
   const { lineage, revision } = newest.record;
   const source = historyOf(newest, entries).snapshots.find(({ id }) => id === restored?.id);
   const ends = [

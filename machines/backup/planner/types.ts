@@ -66,7 +66,7 @@ interface LastSeen {
   readonly id: string;
   readonly lineage: string;
   readonly revision?: number;
-  /** An operator requested the restore from this backup. */
+  /** An operator requested the restore from this backup, and the restored cluster had quorum. */
   readonly isChosen?: true;
 }
 

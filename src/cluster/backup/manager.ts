@@ -14,7 +14,7 @@ import type {
 } from '../../../machines/backup/snapshot-facts.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { NodeContext } from '../../../machines/context.ts';
-import type { BootstrapPlan } from '../../../machines/facts.ts';
+import type { BootstrapPlan, PinnedSnapshot } from '../../../machines/facts.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { StoreAges } from '../../../machines/status-report.ts';
 import { type StatusWarning, warningsOfKind } from '../../../machines/status-warning.ts';
@@ -231,6 +231,17 @@ export class StoreManager implements SnapshotManager {
   async noteRestored(plan: BootstrapPlan): Promise<void> {
     const seen = seenByRestore(plan);
     if (seen !== null) await this.#recordNewest(seen);
+  }
+
+  /**
+   * S1: from now on, an automatic restore repeats what an operator chose for this lineage. Before
+   * the restored cluster has quorum, the nodes can still abandon it and continue the old one.
+   */
+  async noteQuorumAfterRestore(lineage: string, { id, isOrdered }: PinnedSnapshot): Promise<void> {
+    if (!isOrdered) return;
+    const seen = await this.memory.newest().catch((error) => this.#deps.onProblem(textOf(error)));
+    if (seen?.id !== id || seen.lineage !== lineage || seen.revision === undefined) return;
+    await this.#recordNewest({ id, lineage, revision: seen.revision, isChosen: true });
   }
 
   async #recordNewest(snapshot: Parameters<StoreMemory['remember']>[0]): Promise<void> {

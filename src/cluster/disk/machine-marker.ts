@@ -54,8 +54,8 @@ const markerSchema = z.looseObject({
           /** The URL of the previous backup store, if the snapshot was seen there. */
           seenAt: z.string().exactOptional(),
           /**
-           * An operator restored the lineage from this snapshot, and it has no snapshot of its own
-           * yet.
+           * An operator restored the lineage from this snapshot. It has had quorum, but has no
+           * snapshot of its own yet.
            */
           isChosen: z.literal(true).exactOptional(),
         })

@@ -52,7 +52,7 @@ export function membershipEffects(resources: MembershipResources) {
       if (restored === null) return recordCluster(resources, record, signal);
       await cancelRestoredDowngrade(localEtcd, { signal });
       const written = await writeRestoredRecord(localEtcd, { record, restored }, { signal });
-      await host.concludeRestore(written, localEtcd);
+      await host.concludeRestore(written, restored, localEtcd);
       return written;
     },
     keepRecord: ({ record }, signal) => keepRecord(resources, record, signal),

@@ -1,4 +1,4 @@
-import type { ClusterRecord } from '../../../machines/facts.ts';
+import type { ClusterRecord, PinnedSnapshot } from '../../../machines/facts.ts';
 import type {
   ClusterVersions,
   VersionConflict,
@@ -28,7 +28,11 @@ export interface JoinHost {
 /** What follows on this machine when the cluster record is first written. */
 export interface RecordHost {
   /** Records the result of a restore, once the restored cluster runs and has this record. */
-  concludeRestore(record: ClusterRecord, etcd: EtcdEndpoint): Promise<void>;
+  concludeRestore(
+    record: ClusterRecord,
+    restored: PinnedSnapshot,
+    etcd: EtcdEndpoint,
+  ): Promise<void>;
 }
 
 export type MembershipResources = NodeResources<LockHost & JoinHost & RecordHost & DiskHost>;

@@ -60,7 +60,8 @@ export function realRestoreHost(deps: RestoreHostDeps) {
     hasStaged: (plan) => staging.hasStaged(plan),
     discardStaged: (keep) => staging.discard(keep),
     installSnapshot: (plan) => install(deps, plan),
-    async concludeRestore(record, etcd) {
+    async concludeRestore(record, restored, etcd) {
+      await deps.snapshots?.noteQuorumAfterRestore(record.lineage, restored);
       // The cluster does not depend on the receipt, so an unresponsive etcd is not an error.
       const status = await etcd.status().catch(() => null);
       if (status !== null) await receipts.conclude(record, status);

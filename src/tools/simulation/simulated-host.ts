@@ -8,7 +8,13 @@ import type {
   OwnData,
 } from '../../../machines/disk-facts.ts';
 import type { EtcdExitKind } from '../../../machines/exit-facts.ts';
-import type { BootstrapPlan, EtcdLaunch, Identity } from '../../../machines/facts.ts';
+import type {
+  BootstrapPlan,
+  ClusterRecord,
+  EtcdLaunch,
+  Identity,
+  PinnedSnapshot,
+} from '../../../machines/facts.ts';
 import { withAbsentVoters } from '../../../machines/lifecycle/absent-voters.ts';
 import {
   isSameMember,
@@ -263,8 +269,10 @@ export class SimulatedHost implements Host {
     return { movedTo };
   }
 
-  /** Does nothing, because restore receipts are only for operators. */
-  async concludeRestore(): Promise<void> {}
+  /** Writes no restore receipt, because those are only for operators. */
+  async concludeRestore({ lineage }: ClusterRecord, restored: PinnedSnapshot): Promise<void> {
+    await this.snapshots?.noteQuorumAfterRestore(lineage, restored);
+  }
 
   discardStaged(keep: BootstrapPlan | null): Promise<void> {
     const kept = keep && { planId: keep.id, sha256: keep.snapshot?.sha256 ?? '' };

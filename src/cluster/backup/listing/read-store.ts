@@ -19,9 +19,8 @@ export function seenByRestore({ id: lineage, snapshot }: BootstrapPlan) {
   if (snapshot === undefined || isOwnData(snapshot.id)) return null;
   // The cluster's own backup store never has the snapshot of `--restore-from`.
   if (idInSource(snapshot.id) !== null) return null;
-  const { id, isOrdered, jumps = 1 } = snapshot;
-  const revision = snapshot.revision + jumps * revisionJump;
-  return { id, lineage, revision, ...(isOrdered ? { isChosen: true as const } : {}) };
+  const { id, jumps = 1 } = snapshot;
+  return { id, lineage, revision: snapshot.revision + jumps * revisionJump };
 }
 
 export function candidatesIn(

@@ -422,3 +422,13 @@ test('changes that a restore discarded stay in the former lineage', () => {
     branchRevision(entry, { entries: [entry], restored: { ...restored, lineage: 'oak' } }),
   ).toBe(null);
 });
+
+test('S1: a restore that a machine remembers ends the history only once it is marked as chosen', async () => {
+  const store = new BackupFixture();
+  const only = store.snapshot(10);
+  await store.log(only, 20);
+  const installed = { id: only.id, lineage: 'elm', revision: 1_000_000_015 };
+  expect(await planRevisions(store, latest, { lastSeen: installed })).toEqual([10, 20]);
+  const lastSeen = { ...installed, isChosen: true };
+  expect(await planRevisions(store, latest, { lastSeen })).toEqual([10, 15]);
+});

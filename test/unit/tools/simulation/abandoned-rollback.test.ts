@@ -1,0 +1,49 @@
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { SimulatedHost } from '../../../../src/tools/simulation/simulated-host.ts';
+import { continuousBackupWorld } from './changing-world.ts';
+import { clientOf, loseAllDisks, resultOf, storeOf } from './checkers/run-world.ts';
+
+test.each([true, false])(
+  'S1: a rollback that only one node installed discards no later write (identities kept: %s)',
+  async (keepsIdentity) => {
+    const { run, write, chosen } = await continuousBackupWorld({ size: 3 });
+    const { world } = run;
+    await write(3);
+    // The node with the lowest ID also coordinates the automatic restore.
+    const [installer, ...others] = world.machines.toSorted((a, b) =>
+      a.identity.nodeId < b.identity.nodeId ? -1 : 1,
+    );
+    const { installSnapshot } = SimulatedHost.prototype;
+    const spy = vi.spyOn(SimulatedHost.prototype, 'installSnapshot');
+    onTestFinished(() => void vi.restoreAllMocks());
+    const startAgain = new Map();
+    spy.mockImplementation(async function (plan) {
+      if ((await this.readIdentity()).name !== installer.name) return new Promise(() => {});
+      const installed = await installSnapshot.call(this, plan);
+      for (const machine of world.machines) startAgain.set(machine, machine.powerOff());
+      return installed;
+    });
+    const { lineage } = installer.identity;
+    const order = { kind: 'goBack', snapshotId: storeOf(world).snapshots[0].id, lineage } as const;
+    installer.e2dProcess.node.driver.send({ type: 'operator.restore.requested', order });
+    await run.pass(10_000);
+    expect(startAgain.size).toBe(3);
+    spy.mockRestore();
+
+    for (const machine of others) startAgain.get(machine)();
+    await run.pass(15_000);
+    const revision = await resultOf(run, clientOf(world, others[0]).put('later', 'write'), 4_000);
+    expect(others.map(({ identity }) => identity.lineage)).toEqual([lineage, lineage]);
+
+    // A node without an identity draws a new ID. The installer starts last, and gets the lowest.
+    let nextId = 999_999_999_999;
+    vi.spyOn(SimulatedHost.prototype, 'newNodeId').mockImplementation(() => `${nextId--}`);
+    await loseAllDisks(run, keepsIdentity);
+    await run.pass(3_000);
+    startAgain.get(installer)();
+    await run.pass(15_000);
+    const automatic = chosen.filter((choice) => choice.order === null);
+    expect(automatic.map(({ machine }) => machine)).toEqual([installer.name]);
+    expect(automatic[0].keyspace.revision).toBeGreaterThanOrEqual(Number(revision));
+  },
+);
