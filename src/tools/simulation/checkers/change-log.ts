@@ -1,4 +1,5 @@
 import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
+import type { ClusterId } from '../../../../machines/facts.ts';
 import { volatilePrefix } from '../../../adapters/etcd/e2d-keys/keys.ts';
 import {
   buildChangeLog,
@@ -24,14 +25,16 @@ type ChosenEvent = Extract<WorldEvent, { readonly kind: 'chosen' }>;
 /**
  * Checks the continuous backup. A healthy cluster has backed up all its writes after the delay. An
  * automatic restore never omits a backed-up write, even one after a gap in the change log, for
- * which e2d must wait (S1). It may repeat an operator's rollback that was lost before its first
- * snapshot, because the operator has discarded the later writes.
+ * which e2d must wait (S1). It may repeat an operator's rollback that took effect, and was lost
+ * before its first snapshot, because the operator has discarded the later writes.
  */
 export class ChangeLogChecker implements Checker {
   readonly violations: Violation[] = [];
   readonly #world: () => World;
   /** The content hash of the last installed restore, if an operator chose it. */
   #orderedSha256: string | null = null;
+  /** The content hash of each cluster that was installed on an operator's request. */
+  readonly #orderedClusters = new Map<ClusterId, string>();
 
   constructor(world: () => World) {
     this.#world = world;
@@ -39,16 +42,28 @@ export class ChangeLogChecker implements Checker {
 
   happened(event: WorldEvent): void {
     if (event.kind === 'chosen' && event.order === null) this.#checkChoice(event);
-    const snapshot = event.kind === 'installed' ? event.plan.snapshot : undefined;
-    if (snapshot?.isOrdered) this.#orderedSha256 = snapshot.sha256;
-    else if (snapshot && snapshot.sha256 !== this.#orderedSha256) this.#orderedSha256 = null;
+    if (event.kind !== 'installed' || event.plan.snapshot === undefined) return;
+    const { sha256, isOrdered } = event.plan.snapshot;
+    const data = this.#world().machines.find(({ name }) => name === event.machine)?.disk.data;
+    if (isOrdered && data) this.#orderedClusters.set(data.clusterId, sha256);
+    if (isOrdered) this.#orderedSha256 = sha256;
+    else if (sha256 !== this.#orderedSha256) this.#orderedSha256 = null;
+  }
+
+  /** A rollback has taken effect once its cluster has acknowledged a write. */
+  #repeatsRollback({ sha256 }: Keyspace): boolean {
+    const { acknowledged } = this.#world().etcd;
+    return (
+      sha256 === this.#orderedSha256 &&
+      acknowledged.some(({ clusterId }) => this.#orderedClusters.get(clusterId) === sha256)
+    );
   }
 
   #checkChoice({ machine, keyspace, shown = [] }: ChosenEvent): void {
     const world = this.#world();
     const { store } = world;
     const lineage = lineageIn(keyspace);
-    if (store === null || lineage === null || keyspace.sha256 === this.#orderedSha256) return;
+    if (store === null || lineage === null || this.#repeatsRollback(keyspace)) return;
     const restoredWrites = new Set(keyspace.writes);
     const newer = newerSnapshot(world, keyspace, shown);
     if (newer !== undefined) {

@@ -6,7 +6,7 @@ import { clientOf, loseAllDisks, resultOf, storeOf } from './checkers/run-world.
 test.each([true, false])(
   'S1: a rollback that only one node installed discards no later write (identities kept: %s)',
   async (keepsIdentity) => {
-    const { run, write, chosen } = await continuousBackupWorld({ size: 3 });
+    const { run, write, chosen, stored } = await continuousBackupWorld({ size: 3 });
     const { world } = run;
     await write(3);
     // The node with the lowest ID also coordinates the automatic restore.
@@ -35,6 +35,10 @@ test.each([true, false])(
     const revision = await resultOf(run, clientOf(world, others[0]).put('later', 'write'), 4_000);
     expect(others.map(({ identity }) => identity.lineage)).toEqual([lineage, lineage]);
 
+    // The checker reports it if this rollback is repeated.
+    stored.happened({ ...chosen[0], order: null, shown: storeOf(world).shownSegments });
+    expect(stored.violations).toMatchObject([{ rule: 'S1' }]);
+
     // A node without an identity draws a new ID. The installer starts last, and gets the lowest.
     let nextId = 999_999_999_999;
     vi.spyOn(SimulatedHost.prototype, 'newNodeId').mockImplementation(() => `${nextId--}`);
@@ -45,5 +49,6 @@ test.each([true, false])(
     const automatic = chosen.filter((choice) => choice.order === null);
     expect(automatic.map(({ machine }) => machine)).toEqual([installer.name]);
     expect(automatic[0].keyspace.revision).toBeGreaterThanOrEqual(Number(revision));
+    expect(stored.violations).toHaveLength(1);
   },
 );
