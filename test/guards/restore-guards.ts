@@ -31,6 +31,32 @@ const inCatalogue = (name: string, test: string) => ({
 /** Restores, and the snapshots that they need. */
 export const restoreGuards: readonly Guard[] = [
   {
+    id: 'S1-chosen-after-quorum',
+    rule: 'S1',
+    guard: 'a requested restore is not remembered as chosen before its cluster has had quorum',
+    prevents: 'An automatic restore repeats an abandoned rollback, and omits newer backups.',
+    file: 'src/cluster/backup/listing/read-store.ts',
+    find: 'return { id, lineage, revision:',
+    without: 'return { id, lineage, isChosen: true as const, revision:',
+    caughtBy: {
+      file: 'test/unit/tools/simulation/abandoned-rollback.test.ts',
+      test: 'only one node installed',
+    },
+  },
+  {
+    id: 'S1-only-chosen-ends-history',
+    rule: 'S1',
+    guard: 'a restore that was only installed does not end the history that it came from',
+    prevents: 'An automatic restore omits the changes after an abandoned restore.',
+    file: 'machines/backup/planner/latest.ts',
+    find: 'lastSeen?.isChosen && lastSeen.revision',
+    without: 'lastSeen?.revision',
+    caughtBy: {
+      file: 'test/unit/machines/backup/planner/planner.test.ts',
+      test: 'only once it is marked as chosen',
+    },
+  },
+  {
     id: 'S2-copy-of-all-writes',
     rule: 'S2',
     guard: 'a key copy for another etcd version does not replace a cluster that has newer writes',
