@@ -44,13 +44,26 @@ export const restoreGuards: readonly Guard[] = [
     },
   },
   {
+    id: 'S1-rollback-stays',
+    rule: 'S1',
+    guard: 'a requested restore is remembered as chosen once its cluster has quorum',
+    prevents: 'An automatic restore brings back the data that an operator discarded.',
+    file: 'src/cluster/backup/manager.ts',
+    find: 'revision: seen.revision, isChosen: true }',
+    without: 'revision: seen.revision }',
+    caughtBy: {
+      file: 'test/unit/tools/simulation/abandoned-rollback.test.ts',
+      test: 'reached quorum is repeated',
+    },
+  },
+  {
     id: 'S1-only-chosen-ends-history',
     rule: 'S1',
     guard: 'a restore that was only installed does not end the history that it came from',
     prevents: 'An automatic restore omits the changes after an abandoned restore.',
     file: 'machines/backup/planner/latest.ts',
-    find: 'lastSeen?.isChosen && lastSeen.revision',
-    without: 'lastSeen?.revision',
+    find: 'lastSeen?.isChosen && lastSeen.revision !== undefined',
+    without: 'lastSeen && lastSeen.revision !== undefined',
     caughtBy: {
       file: 'test/unit/machines/backup/planner/planner.test.ts',
       test: 'only once it is marked as chosen',

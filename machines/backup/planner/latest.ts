@@ -357,9 +357,11 @@ function abandonedAt(
   { entries }: Snapshots,
   { requester: { lastSeen }, unusable }: EndOptions,
 ): number | null {
-  // S1: any other restore that this machine installed may have been abandoned.
-  const chosenRevision = lastSeen?.isChosen && lastSeen.revision;
-  const restored = lastSeen && chosenRevision ? { ...lastSeen, revision: chosenRevision } : null;
+  // S1: a restore that is not marked as chosen may have been abandoned after its installation.
+  const restored =
+    lastSeen?.isChosen && lastSeen.revision !== undefined
+      ? { ...lastSeen, revision: lastSeen.revision }
+      : null;
   const { lineage, revision } = newest.record;
   const source = historyOf(newest, entries).snapshots.find(({ id }) => id === restored?.id);
   const ends = [

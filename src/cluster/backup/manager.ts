@@ -234,8 +234,8 @@ export class StoreManager implements SnapshotManager {
   }
 
   /**
-   * S1: from now on, an automatic restore repeats what an operator chose for this lineage. Before
-   * the restored cluster has quorum, the nodes can still abandon it and continue the old one.
+   * S1: marks a requested restore as chosen, so that an automatic restore repeats it. Until the
+   * restored cluster has quorum, the nodes can still abandon it and continue the old one.
    */
   async noteQuorumAfterRestore(lineage: string, { id, isOrdered }: PinnedSnapshot): Promise<void> {
     if (!isOrdered) return;

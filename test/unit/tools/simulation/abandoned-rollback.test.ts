@@ -52,3 +52,22 @@ test.each([true, false])(
     expect(stored.violations).toHaveLength(1);
   },
 );
+
+test('a rollback that reached quorum is repeated if it is lost before its first snapshot', async () => {
+  const { run, write, chosen, stored, lose } = await continuousBackupWorld({
+    happened: ({ kind }) => {
+      if (kind === 'installed') storeOf(run.world).isFull = true;
+    },
+  });
+  const lastRevision = await write(3);
+  const [machine] = run.world.machines;
+  const { lineage } = machine.identity;
+  const { id: snapshotId, record } = storeOf(run.world).snapshots[0];
+  const order = { kind: 'goBack', snapshotId, lineage } as const;
+  machine.e2dProcess.node.driver.send({ type: 'operator.restore.requested', order });
+  await run.pass(5_000);
+  expect(chosen).toHaveLength(1);
+  expect(record.revision).toBeLessThan(lastRevision);
+  expect(await lose()).toBe(record.revision);
+  expect(stored.violations).toEqual([]);
+});
