@@ -39,6 +39,25 @@ test('a failover and a clean stop continue the lineage', async () => {
   expect((await passing(faults, { size: 3 })).lineages).toBe(1);
 });
 
+test('the change log continues after a short cut has interrupted its watch', async () => {
+  const backup = { ...usual, size: 3, delayMs: 3_000, verifyIntervalMs: 20_000, keepCount: 2 };
+  const { violations } = await runBackupScenario({
+    seed: 31696130,
+    backup: { ...backup, workload: 'mixed', scanMs: 20 },
+    faults: [
+      {
+        kind: 'reboot-loop',
+        atMs: 136_026,
+        forMs: 48_988,
+        machines: [0],
+        strength: 0.6317353686317801,
+      },
+      { kind: 'backup-cut-off', atMs: 149_000, forMs: 1_000, machines: [0, 1, 2], strength: 0 },
+    ],
+  });
+  expect(violations).toEqual([]);
+});
+
 test('a rollback to the same revision while e2d is stopped starts a lineage', async () => {
   const faults = [fault('backup-stopped', 40, 60), fault('same-revision', 41, 45)];
   expect((await passing(faults)).lineages).toBe(2);

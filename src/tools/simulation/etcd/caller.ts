@@ -1,12 +1,12 @@
 import { memoize } from '../../../../machines/plain-data.ts';
-import type { CallOptions, LeaseId } from '../../../adapters/etcd/client/endpoint.ts';
+import type { LeaseId } from '../../../adapters/etcd/client/endpoint.ts';
 import { EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import type { Calls } from './endpoint.ts';
 import type { AcknowledgedWrite } from './events.ts';
 import type { RaftGroup } from './group.ts';
 import type { RaftMember } from './member.ts';
 import type { SimulatedProcess } from './process.ts';
-import type { Answer, RequestHandler } from './requests.ts';
+import type { Answer, RequestHandler, RequestOptions } from './requests.ts';
 import { type EtcdWorld, hostOf } from './world.ts';
 
 /** A listening etcd process. `member` and `group` are null until it has started up. */
@@ -49,7 +49,7 @@ export class Caller implements Calls {
     this.nextLeaseId = options.nextLeaseId;
   }
 
-  readonly call = <T>(handler: RequestHandler<T>, options: CallOptions = {}): Promise<T> => {
+  readonly call = <T>(handler: RequestHandler<T>, options: RequestOptions = {}): Promise<T> => {
     return new Promise((resolve, reject) => {
       const { world, fromHost, url, listenerAt, onAcknowledged } = this.#options;
       const host = this.#host;
@@ -77,14 +77,14 @@ type CallInput<T> = Omit<CallerOptions, 'nextLeaseId'> & {
   readonly host: string;
   /** The member's handler for this call. */
   readonly handler: RequestHandler<T>;
-  readonly options: CallOptions;
+  readonly options: RequestOptions;
 };
 
 /** One call in flight: to the member, through its request handler, and back. */
 class Call<T> {
   settle: (outcome: Answer<T> | EtcdError) => void = () => undefined;
   readonly #input: CallInput<T>;
-  readonly #deadlineMs: number;
+  #deadlineMs: number;
   #timer: unknown;
   #isFinished = false;
   #removeExitListener: () => void = () => undefined;
@@ -102,7 +102,7 @@ class Call<T> {
     if (world.distrusts?.(fromHost, host)) {
       const error = new EtcdError('unavailable', 'unable to verify the first certificate');
       this.#scheduleStep(2 * world.latencyMs(fromHost, host), () => this.#finish(error));
-    } else if (!world.reaches(fromHost, host)) this.#armDeadline();
+    } else if (!world.reaches(fromHost, host)) this.#loseMessage();
     else this.#scheduleStep(world.latencyMs(fromHost, host), () => this.#arrive());
   }
 
@@ -128,9 +128,16 @@ class Call<T> {
     this.#timer = clock.setTimeout(fail, Math.max(0, this.#deadlineMs - clock.nowMs()));
   }
 
+  #loseMessage(): void {
+    const { world, options } = this.#input;
+    const noticedAtMs = world.clock.nowMs() + (options.keepAliveMs ?? Number.POSITIVE_INFINITY);
+    this.#deadlineMs = Math.min(this.#deadlineMs, noticedAtMs);
+    this.#armDeadline();
+  }
+
   #arrive(): void {
     const { world, fromHost, host, url, listenerAt, handler } = this.#input;
-    if (!world.reaches(fromHost, host)) return void this.#armDeadline();
+    if (!world.reaches(fromHost, host)) return void this.#loseMessage();
     const listener = listenerAt(url);
     if (listener === null) return void this.#replyRefused();
     this.#armDeadline();
@@ -157,7 +164,7 @@ class Call<T> {
     if (this.#isFinished) return;
     const { world, fromHost, host } = this.#input;
     this.#scheduleStep(afterMs + world.latencyMs(host, fromHost), () => {
-      if (!world.reaches(host, fromHost)) return void this.#armDeadline();
+      if (!world.reaches(host, fromHost)) return void this.#loseMessage();
       this.#acknowledge(answer, clusterId);
       this.#finish(answer);
     });

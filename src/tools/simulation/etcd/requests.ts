@@ -1,3 +1,4 @@
+import type { CallOptions } from '../../../adapters/etcd/client/endpoint.ts';
 import { EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import type { Command } from './commands.ts';
 import { growsDatabase, noSpace } from './database-size.ts';
@@ -6,6 +7,11 @@ import type { RaftNetwork } from './network.ts';
 import { noLeader, propose } from './proposals.ts';
 import { linearizableRead } from './reads.ts';
 import type { WrittenKey } from './state-machine.ts';
+
+export interface RequestOptions extends CallOptions {
+  /** If a message of the call is lost, the call fails after this time at the latest. */
+  readonly keepAliveMs?: number;
+}
 
 /** A member's answer, sent `laterMs` from now. `written` lists the writes that it acknowledges. */
 export interface Answer<T> {

@@ -2,24 +2,27 @@ import type { WatchOptions } from '../../../adapters/etcd/client/endpoint.ts';
 import { EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import type { WatchResponse } from '../../../adapters/etcd/client/watch-messages.ts';
 import type { RaftMember } from './member.ts';
-import { local, type RequestHandler } from './requests.ts';
+import { local, type RequestHandler, type RequestOptions } from './requests.ts';
 
-type Call = <T>(
-  handler: RequestHandler<T>,
-  options: { signal: AbortSignal; timeoutMs?: number },
-) => Promise<T>;
+type Call = <T>(handler: RequestHandler<T>, options: RequestOptions) => Promise<T>;
 
 /** Longer than any run, because a watch lasts as long as its member. */
 const timeoutMs = 3_600_000;
+/**
+ * The real client pings during a watch of all keys, and notices a dead link within this time. After
+ * a short cut, TCP would deliver the message late. The simulation assumes the worse case.
+ */
+const keepAliveMs = 20_000;
 
 /** Watches keys. A caller that does not ask for the next answer lags, like a slow reader. */
 export async function watch(call: Call, { from, prefix, signal }: WatchOptions) {
   const startWatch = local((member) => ({ member, revision: member.machine.revision }));
   const { member, revision } = await call(startWatch, { signal });
+  const options = { signal, timeoutMs, ...(prefix === undefined && { keepAliveMs }) };
   async function* answers(): AsyncGenerator<WatchResponse> {
     yield { revision, events: [], isPartial: false };
     for (let next = from || revision + 1; ; ) {
-      const answer = await call(eventsFrom(next, member, prefix), { signal, timeoutMs });
+      const answer = await call(eventsFrom(next, member, prefix), options);
       next = answer.revision + 1;
       yield answer;
     }
