@@ -31,6 +31,32 @@ const inCatalogue = (name: string, test: string) => ({
 /** Restores, and the snapshots that they need. */
 export const restoreGuards: readonly Guard[] = [
   {
+    id: 'S35-backfill-same-history',
+    rule: 'S35',
+    guard: 'a gap is filled only in the history of the running change log',
+    prevents: 'An earlier history gets the writes of the one that replaced it.',
+    file: 'src/cluster/backup/change-log/backfill.ts',
+    find: 'if (!snapshots.some(({ id }) => id === deps.followedId)) return true;',
+    without: '',
+    caughtBy: {
+      file: 'test/unit/cluster/backup/change-log/backfill.test.ts',
+      test: 'once the backup follows another history',
+    },
+  },
+  {
+    id: 'S35-backfill-after-comparison',
+    rule: 'S35',
+    guard: 'a gap is filled only after a revert of etcd has been ruled out',
+    prevents: 'A reverted etcd fills the gap with other writes.',
+    file: 'src/cluster/backup/change-log/continuous-backup.ts',
+    find: 'if (!log.isEtcdHistory) return;',
+    without: '',
+    caughtBy: {
+      file: 'test/unit/cluster/backup/change-log/backfill.test.ts',
+      test: 'while etcd may have been reverted',
+    },
+  },
+  {
     id: 'S1-chosen-after-quorum',
     rule: 'S1',
     guard: 'a requested restore is not remembered as chosen before its cluster has had quorum',

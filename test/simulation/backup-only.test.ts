@@ -58,6 +58,39 @@ test('the change log continues after a short cut has interrupted its watch', asy
   expect(violations).toEqual([]);
 });
 
+test('S35: a gap in the previous lineage is not filled after a rollback', async () => {
+  const backup = { ...usual, size: 3, endpoints: 'one-wrong', delayMs: 3_000, keepCount: 2 };
+  const { violations } = await runBackupScenario({
+    seed: 31699001,
+    backup: { ...backup, snapshotEveryMs: 60_000, workload: 'mixed', scanMs: 4_000 },
+    faults: [
+      {
+        kind: 'members-killed',
+        atMs: 26810,
+        forMs: 19730,
+        machines: [2],
+        strength: 0.06905076955445111,
+      },
+      {
+        kind: 'replaced',
+        atMs: 35775,
+        forMs: 5524,
+        machines: [0, 1, 2],
+        strength: 0.18767312029376626,
+      },
+      { kind: 'save', atMs: 81000, forMs: 42288, machines: [0], strength: 0.9517550140153617 },
+      {
+        kind: 'same-revision',
+        atMs: 136003,
+        forMs: 995,
+        machines: [2, 0, 1],
+        strength: 0.9134221728891134,
+      },
+    ],
+  });
+  expect(violations).toEqual([]);
+});
+
 test('a rollback to the same revision while e2d is stopped starts a lineage', async () => {
   const faults = [fault('backup-stopped', 40, 60), fault('same-revision', 41, 45)];
   expect((await passing(faults)).lineages).toBe(2);

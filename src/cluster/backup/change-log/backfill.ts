@@ -16,6 +16,8 @@ import { LogVerifier, type VerifierDeps } from './log-verifier.ts';
 import type { RecordQueue } from './record-queue.ts';
 
 interface BackfillDeps extends VerifierDeps {
+  /** The snapshot of the running change log, which is known to be of etcd's history. */
+  readonly followedId: string;
   readonly delayMs: number;
   readonly spool: ChangeSpool;
   readonly records: RecordQueue;
@@ -38,6 +40,8 @@ export async function backfill(snapshotId: string, deps: BackfillDeps): Promise<
   if (snapshot === undefined) return true;
   const { lineage, revision, encryptionKeyId, usersMark } = snapshot.record;
   const { snapshots } = historyOf(snapshot, entries);
+  // S35: another history can share the start of the gap with this one, and differ within it.
+  if (!snapshots.some(({ id }) => id === deps.followedId)) return true;
   const older = snapshots.filter(({ record }) => record.revision < revision);
   if (older.length === 0) return true;
   await upload();

@@ -92,8 +92,7 @@ export class ChangeFollower {
    */
   isStoredUpTo({ revision }: ChainPoint): boolean {
     const { verifier, spool } = this.#deps;
-    const isEtcdHistory = verifier.verifiedRevision !== null || verifier.isRevertRuledOut;
-    const isEnd = isEtcdHistory && revision === this.end.point.revision;
+    const isEnd = verifier.isEtcdHistory && revision === this.end.point.revision;
     return isEnd && spool.isStored(this.#log.start.snapshotId);
   }
 

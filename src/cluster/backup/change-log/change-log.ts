@@ -99,6 +99,11 @@ export class ChangeLog {
     return this.state?.usersChanged === true || this.#session?.log.users.haveChanged === true;
   }
 
+  /** False until a revert of etcd has been ruled out. */
+  get isEtcdHistory(): boolean {
+    return this.#session?.verifier.isEtcdHistory === true;
+  }
+
   get endpoint(): LogSource {
     return this.#deps.endpoint;
   }

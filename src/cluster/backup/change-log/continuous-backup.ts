@@ -107,6 +107,8 @@ export class ContinuousBackup {
         const waits = this.#spool.waiting.length > 0;
         subscriber.next({ snapshotId, ...state, waits });
         if (hasStarted || state.isStuck || state.isSuperseded || state.ended) return;
+        // S35: a reverted etcd would fill the gap with another history.
+        if (!log.isEtcdHistory) return;
         hasStarted = true;
         this.#backfilling = Promise.all([this.#backfilling, stopped])
           .then(() => this.#backfill(log))
@@ -129,7 +131,7 @@ export class ContinuousBackup {
   }
 
   /** S30: leaves no gap before a snapshot while etcd has the revisions. It stops with `log`. */
-  async #backfill({ endpoint, stopSignal }: ChangeLog): Promise<void> {
+  async #backfill({ snapshotId: followedId, endpoint, stopSignal }: ChangeLog): Promise<void> {
     const { clock, config, onProblem } = this.#deps;
     const delayMs = config.backupDelayMs ?? defaultDelayMs;
     const parts = { ...this.#deps, endpoint, delayMs, spool: this.#spool, records: this.#records };
@@ -138,7 +140,7 @@ export class ContinuousBackup {
         stopSignal.throwIfAborted();
         const signal = deadline(backfillTimeoutMs, stopSignal, clock);
         const upload = () => this.store(signal);
-        const isDone = await backfill(snapshotId, { ...parts, upload, signal }).catch(
+        const isDone = await backfill(snapshotId, { ...parts, followedId, upload, signal }).catch(
           (error: unknown) => {
             // The running change log reports outages of etcd and the backup store.
             const isDamage = error instanceof E2dError && isBackupDamage(error.code);

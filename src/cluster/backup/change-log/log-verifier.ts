@@ -68,6 +68,11 @@ export class LogVerifier {
     return continuesRun(this.#deps.reader.runOf(this.#deps.endpoint), this.#end.run);
   }
 
+  /** True if the log is known to be of the history that this connection's etcd has. */
+  get isEtcdHistory(): boolean {
+    return this.verifiedRevision !== null || this.isRevertRuledOut;
+  }
+
   get hasDiverged(): boolean {
     return this.#result?.verdict === 'different';
   }

@@ -1,4 +1,5 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { setTimeout } from 'node:timers/promises';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import type { FollowedChanges } from '../../../../../machines/backup/snapshot-facts.ts';
 import type { SnapshotRecord } from '../../../../../machines/backup/snapshot-record.ts';
 import { systemClock } from '../../../../../src/base/clock/clock.ts';
@@ -140,13 +141,19 @@ test('S26: filled-in writes may be as late as the end of the second of the snaps
   expect(seen.at(-1)).toMatchObject({ toMs: second(30) + 999 });
 });
 
-async function backfillUpTo(store: BackupFixture, { id }: SnapshotRecord, endpoint: LogSource) {
+async function backfillUpTo(
+  store: BackupFixture,
+  { id }: SnapshotRecord,
+  endpoint: LogSource,
+  followedId = id,
+) {
   const spool = new ChangeSpool(segmentFilesIn(temporaryDirectory()));
   const objects = async () => store.objects;
   const records = new RecordQueue({ objects, isHeld: () => false, onStored: () => undefined });
   const parts = { spool, records, clock: systemClock, delayMs: 1, open: async () => store.view };
   await backfill(id, {
     ...parts,
+    followedId,
     reader: newReader(),
     endpoint,
     signal,
@@ -167,6 +174,32 @@ test('S6: a gap is not filled from another history', async () => {
   const { store } = await behindSnapshot();
   const other = etcdAt(30, () => 'other');
   await expect(backfillUpTo(store, store.snapshot(30), other)).rejects.toThrow('differs');
+});
+
+/** An etcd that was reverted to revision 20, and has had other writes since. */
+const revertedEtcd = () => etcdAt(30, (revision) => (revision > 20 ? 'other' : `${revision}`));
+
+test('S35: a gap is not filled once the backup follows another history', async () => {
+  const { store } = await behindSnapshot();
+  const [next, followed] = [store.snapshot(30), store.snapshot(35, { lineage: 'elm' })];
+  expect(await backfillUpTo(store, next, revertedEtcd(), followed.id)).toEqual([]);
+});
+
+test('S35: a gap is not filled while etcd may have been reverted', async () => {
+  const { store, first } = await behindSnapshot();
+  addDigest(store, first, 20);
+  const etcd = revertedEtcd();
+  // Only a backfill uploads here, and it does so before anything else.
+  const upload = vi.spyOn(ContinuousBackup.prototype, 'store');
+  onTestFinished(() => upload.mockRestore());
+  const snapshot = async (...args) => {
+    await setTimeout(300);
+    return etcd.snapshot(...args);
+  };
+  const follow = await nodeOf(store);
+  const ended = "etcd's history differs from the one in the backup store";
+  await follow(snapshotAt30(store), { ...etcd, snapshot }, { ended });
+  expect(upload).not.toHaveBeenCalled();
 });
 
 test('S34: a gap is not filled unencrypted once the snapshots are encrypted', async () => {
