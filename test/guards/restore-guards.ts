@@ -36,7 +36,7 @@ export const restoreGuards: readonly Guard[] = [
     guard: 'a gap is filled only in the history of the running change log',
     prevents: 'An earlier history gets the writes of the one that replaced it.',
     file: 'src/cluster/backup/change-log/backfill.ts',
-    find: 'if (!snapshots.some(({ id }) => id === deps.followedId)) return true;',
+    find: 'if (followed === undefined || followed.record.revision < revision) return true;',
     without: '',
     caughtBy: {
       file: 'test/unit/cluster/backup/change-log/backfill.test.ts',
@@ -48,9 +48,9 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S35',
     guard: 'a gap is filled only after a revert of etcd has been ruled out',
     prevents: 'A reverted etcd fills the gap with other writes.',
-    file: 'src/cluster/backup/change-log/continuous-backup.ts',
-    find: 'if (!log.isEtcdHistory) return;',
-    without: '',
+    file: 'src/cluster/backup/change-log/change-log.ts',
+    find: 'return this.#session?.verifier.isEtcdHistory === true;',
+    without: 'return this.#session !== undefined;',
     caughtBy: {
       file: 'test/unit/cluster/backup/change-log/backfill.test.ts',
       test: 'while etcd may have been reverted',

@@ -41,7 +41,8 @@ export async function backfill(snapshotId: string, deps: BackfillDeps): Promise<
   const { lineage, revision, encryptionKeyId, usersMark } = snapshot.record;
   const { snapshots } = historyOf(snapshot, entries);
   // S35: another history can share the start of the gap with this one, and differ within it.
-  if (!snapshots.some(({ id }) => id === deps.followedId)) return true;
+  const followed = snapshots.find(({ id }) => id === deps.followedId);
+  if (followed === undefined || followed.record.revision < revision) return true;
   const older = snapshots.filter(({ record }) => record.revision < revision);
   if (older.length === 0) return true;
   await upload();

@@ -131,12 +131,15 @@ export class ContinuousBackup {
   }
 
   /** S30: leaves no gap before a snapshot while etcd has the revisions. It stops with `log`. */
-  async #backfill({ snapshotId: followedId, endpoint, stopSignal }: ChangeLog): Promise<void> {
+  async #backfill(log: ChangeLog): Promise<void> {
+    const { snapshotId: followedId, endpoint, stopSignal } = log;
     const { clock, config, onProblem } = this.#deps;
     const delayMs = config.backupDelayMs ?? defaultDelayMs;
     const parts = { ...this.#deps, endpoint, delayMs, spool: this.#spool, records: this.#records };
     for (const snapshotId of this.#unreached) {
       for (;;) {
+        // S35: etcd may have been reverted since the last attempt.
+        while (!log.isEtcdHistory) await pause(backfillRetryMs, clock, stopSignal);
         stopSignal.throwIfAborted();
         const signal = deadline(backfillTimeoutMs, stopSignal, clock);
         const upload = () => this.store(signal);

@@ -185,6 +185,11 @@ test('S35: a gap is not filled once the backup follows another history', async (
   expect(await backfillUpTo(store, next, revertedEtcd(), followed.id)).toEqual([]);
 });
 
+test('S35: a gap is not filled while the backup follows an older snapshot', async () => {
+  const { store, first } = await behindSnapshot();
+  expect(await backfillUpTo(store, store.snapshot(30), revertedEtcd(), first.id)).toEqual([]);
+});
+
 test('S35: a gap is not filled while etcd may have been reverted', async () => {
   const { store, first } = await behindSnapshot();
   addDigest(store, first, 20);
