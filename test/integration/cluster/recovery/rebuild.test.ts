@@ -178,7 +178,9 @@ test('three of five nodes are lost permanently: the other survivor joins the reb
 test('a rebuild from a stored snapshot works, but is refused while other nodes have quorum', async () => {
   // e2d must not restart the frozen etcd before the test has seen the refusal.
   const { cluster, past } = await healthyCluster(3, ['--health-check-timeout', '60s']);
-  const [first, survivor, third] = cluster.nodes as [TestNode, TestNode, TestNode];
+  // If the leader froze, the others would have no quorum until they had elected another.
+  const survivor = await cluster.follower();
+  const others = cluster.nodes.filter((node) => node !== survivor);
   const rebuild = { kind: 'rebuild', snapshotId: past.snapshot.id, lineage: past.lineage } as const;
   signal(survivor.etcdPid, 'SIGSTOP');
   await waitUntil(async () => (await survivor.report()).quorum.state === 'unknown', {
@@ -186,11 +188,13 @@ test('a rebuild from a stored snapshot works, but is refused while other nodes h
     withinMs: 30_000,
   });
   await expect(requestRestoreOn(survivor, rebuild)).rejects.toThrow(
-    /the cluster has quorum, according to n[13]/,
+    new RegExp(
+      `the cluster has quorum, according to (${others.map(({ name }) => name).join('|')})`,
+    ),
   );
   signal(survivor.etcdPid, 'SIGCONT');
 
-  await losePermanently([first, third], [survivor]);
+  await losePermanently(others, [survivor]);
   await waitUntil(() => requestRestoreOn(survivor, rebuild).then(() => true), {
     what: 'the request is accepted',
     withinMs: 10_000,
