@@ -231,15 +231,19 @@ export class World implements SharedWorld {
    * disk of the machine that got the request identifies it.
    */
   #recordReplaced(lineage: string, machineName: string): void {
-    const recorded = this.etcd.acknowledged.find(
-      ({ key, value }) => key === clusterRecordKey && value?.includes(JSON.stringify(lineage)),
-    );
     const machine = this.machines.find(({ name }) => name === machineName);
     const onDisk = machine?.disk.everything[0] ?? machine?.disk.data;
-    const clusterId = (recorded ?? onDisk)?.clusterId;
+    const clusterId = this.clusterOfLineage(lineage) ?? onDisk?.clusterId;
     if (clusterId === undefined) return;
     this.replaced.add(clusterId);
     if (machine) this.recoveries.ordered(clusterId, machine);
+  }
+
+  /** Returns the cluster that first wrote a record with this lineage. */
+  clusterOfLineage(lineage: string): ClusterId | undefined {
+    return this.etcd.acknowledged.find(
+      ({ key, value }) => key === clusterRecordKey && value?.includes(JSON.stringify(lineage)),
+    )?.clusterId;
   }
 
   /** Records the known risk that explains a bad outcome. Returns false if there is none. */

@@ -69,11 +69,18 @@ function remainingData(world: World): readonly DataDir[] {
   );
   const isGivenUp = (data: DataDir) =>
     givenUp.has(lineageOf(data)) || (replaced.has(data.clusterId) && !recorded.has(data.clusterId));
+  // The data of a rebuild that was undone before its launch is only a copy of the old cluster's.
+  const isReplaced = (data: DataDir) =>
+    world.hasSuccessor(
+      world.clusterIds.includes(data.clusterId)
+        ? data.clusterId
+        : (world.clusterOfLineage(lineageOf(data)) ?? data.clusterId),
+    );
   return machines
     .filter(({ isGone }) => !isGone)
     .flatMap(({ disk }) => [disk.kept, ...disk.aside.map(({ data }) => data)])
     .filter((data) => data !== null)
-    .filter((data) => !(isGivenUp(data) && world.hasSuccessor(data.clusterId)));
+    .filter((data) => !(isGivenUp(data) && isReplaced(data)));
 }
 
 export function lineageOf(data: DataDir): string {

@@ -49,6 +49,20 @@ test('reports a write that is only on a disk, until a request replaces its clust
   expect(violationsIn(world)).toEqual([]);
 });
 
+test('data that never ran is excused only with the cluster that it was copied from', async () => {
+  const { world } = await worldWithLostWrite();
+  const { disk, identity } = machineAt(world, 2);
+  const original = disk.kept!.clusterId;
+  Object.assign(disk.kept!, { clusterId: 'never-launched' });
+  disk.moveAside('unfollowed');
+  const hasSuccessor = vi.spyOn(world, 'hasSuccessor').mockImplementation((id) => id === original);
+  expect(violationsIn(world)).toHaveLength(1);
+  world.givenUp.add(identity?.lineage ?? '');
+  expect(violationsIn(world)).toEqual([]);
+  hasSuccessor.mockReturnValue(false);
+  expect(violationsIn(world)).toHaveLength(1);
+});
+
 test('a request that names another lineage does not excuse a write', async () => {
   const { world } = await worldWithLostWrite();
   const order = { kind: 'rebuild', snapshotId: null, lineage: 'other' } as const;
