@@ -1,5 +1,6 @@
 import { historyOf } from '../../../../machines/backup/graph/histories.ts';
 import {
+  areInSameHistory,
   type E2dEntry,
   isE2dEntry,
   takenAtMs,
@@ -16,8 +17,10 @@ import { LogVerifier, type VerifierDeps } from './log-verifier.ts';
 import type { RecordQueue } from './record-queue.ts';
 
 interface BackfillDeps extends VerifierDeps {
-  /** The snapshot of the running change log, which is known to be of etcd's history. */
+  /** The snapshot of the running change log. */
   readonly followedId: string;
+  /** Tells whether the running change log is still known to be of etcd's history. */
+  readonly isEtcdHistory: () => boolean;
   readonly delayMs: number;
   readonly spool: ChangeSpool;
   readonly records: RecordQueue;
@@ -39,7 +42,10 @@ export async function backfill(snapshotId: string, deps: BackfillDeps): Promise<
   const snapshot = entries.filter(isE2dEntry).find(({ id }) => id === snapshotId);
   if (snapshot === undefined) return true;
   const { lineage, revision, encryptionKeyId, usersMark } = snapshot.record;
-  const { snapshots } = historyOf(snapshot, entries);
+  // `historyOf` alone can miss a revert that followed an unreadable snapshot.
+  const snapshots = historyOf(snapshot, entries).snapshots.filter((one) =>
+    areInSameHistory(one, snapshot),
+  );
   // S35: another history can share the start of the gap with this one, and differ within it.
   const followed = snapshots.find(({ id }) => id === deps.followedId);
   if (followed === undefined || followed.record.revision < revision) return true;
@@ -80,10 +86,12 @@ export async function backfill(snapshotId: string, deps: BackfillDeps): Promise<
  * Shows etcd and the time as they were at a snapshot. Its revisions were written by then, and later
  * timestamps would look like a wrong clock.
  */
-function asOf(snapshot: E2dEntry, { endpoint, clock }: Pick<BackfillDeps, 'endpoint' | 'clock'>) {
+function asOf(snapshot: E2dEntry, { endpoint, clock, isEtcdHistory }: BackfillDeps) {
   const last = snapshot.record.revision;
   async function* upToLast(responses: AsyncIterable<WatchResponse>) {
     for await (const response of responses) {
+      // S35: this watch can start minutes after the attempt did, and so reach a reverted etcd.
+      if (!isEtcdHistory()) throw new Error('etcd may have been reverted.');
       const events = response.events.filter(({ revision }) => revision <= last);
       const isPartial = response.isPartial && events.length === response.events.length;
       yield { ...response, events, isPartial };

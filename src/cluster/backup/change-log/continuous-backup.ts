@@ -136,6 +136,7 @@ export class ContinuousBackup {
     const { clock, config, onProblem } = this.#deps;
     const delayMs = config.backupDelayMs ?? defaultDelayMs;
     const parts = { ...this.#deps, endpoint, delayMs, spool: this.#spool, records: this.#records };
+    const running = { followedId, isEtcdHistory: () => log.isEtcdHistory };
     for (const snapshotId of this.#unreached) {
       for (;;) {
         // S35: etcd may have been reverted since the last attempt.
@@ -143,7 +144,7 @@ export class ContinuousBackup {
         stopSignal.throwIfAborted();
         const signal = deadline(backfillTimeoutMs, stopSignal, clock);
         const upload = () => this.store(signal);
-        const isDone = await backfill(snapshotId, { ...parts, followedId, upload, signal }).catch(
+        const isDone = await backfill(snapshotId, { ...parts, ...running, upload, signal }).catch(
           (error: unknown) => {
             // The running change log reports outages of etcd and the backup store.
             const isDamage = error instanceof E2dError && isBackupDamage(error.code);

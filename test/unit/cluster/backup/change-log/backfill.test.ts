@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { FollowedChanges } from '../../../../../machines/backup/snapshot-facts.ts';
 import type { SnapshotRecord } from '../../../../../machines/backup/snapshot-record.ts';
-import { systemClock } from '../../../../../src/base/clock/clock.ts';
+import { type Clock, systemClock } from '../../../../../src/base/clock/clock.ts';
 import { backfill } from '../../../../../src/cluster/backup/change-log/backfill.ts';
 import { ChangeSpool } from '../../../../../src/cluster/backup/change-log/change-spool.ts';
 import { continuityIn } from '../../../../../src/cluster/backup/change-log/continuity-watch.ts';
@@ -10,6 +10,7 @@ import { ContinuousBackup } from '../../../../../src/cluster/backup/change-log/c
 import type { LogSource } from '../../../../../src/cluster/backup/change-log/log-source.ts';
 import { RecordQueue } from '../../../../../src/cluster/backup/change-log/record-queue.ts';
 import { segmentFilesIn } from '../../../../../src/cluster/backup/change-log/segment-files.ts';
+import { listChangeLog } from '../../../../../src/cluster/backup/change-log/segments/change-log-layout.ts';
 import { DigestReader } from '../../../../../src/cluster/backup/digests/digest-reader.ts';
 import { BackupFixture, second } from '../../../../support/built-backup.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
@@ -42,14 +43,17 @@ function newReader() {
   return new DigestReader({ clock: systemClock, scan: scanScripted, runOf: () => run });
 }
 
-async function writerOf(store: BackupFixture, onProblem = (_: string): unknown => undefined) {
+type WriterDeps = ConstructorParameters<typeof ContinuousBackup>[0];
+
+async function writerOf(store: BackupFixture, overrides: Partial<WriterDeps> = {}) {
   const backup = new ContinuousBackup({
     clock: systemClock,
     files: segmentFilesIn(temporaryDirectory()),
     config: { backupDelayMs: 1, isCompacting: false },
     open: async () => store.view,
     reader: newReader(),
-    onProblem,
+    onProblem: () => undefined,
+    ...overrides,
   });
   onTestFinished(() => backup.close());
   return backup;
@@ -121,7 +125,7 @@ test('a gap after a damaged segment is reported, and not retried', async () => {
   for (const key of store.objects.keys.filter((one) => one.includes('-000000000020-')))
     store.objects.put(key, 'damaged');
   const problems: string[] = [];
-  const follow = await nodeOf(store, (message) => problems.push(message));
+  const follow = await nodeOf(store, { onProblem: (message) => problems.push(message) });
   await follow(snapshotAt30(store), etcdAt(30), { revision: 30 });
   await expect
     .poll(() => problems, { timeout: 4_000 })
@@ -154,6 +158,7 @@ async function backfillUpTo(
   await backfill(id, {
     ...parts,
     followedId,
+    isEtcdHistory: () => true,
     reader: newReader(),
     endpoint,
     signal,
@@ -176,12 +181,27 @@ test('S6: a gap is not filled from another history', async () => {
   await expect(backfillUpTo(store, store.snapshot(30), other)).rejects.toThrow('differs');
 });
 
-/** An etcd that was reverted to revision 20, and has had other writes since. */
-const revertedEtcd = () => etcdAt(30, (revision) => (revision > 20 ? 'other' : `${revision}`));
+/** The writes of an etcd that was reverted to revision 20, and has had others since. */
+const revertedWrites = () =>
+  writesUpTo(30, (revision) => (revision > 20 ? 'other' : `${revision}`));
+const revertedEtcd = () => new ScriptedHistory(...revertedWrites()).endpoint;
 
 test('S35: a gap is not filled once the backup follows another history', async () => {
   const { store } = await behindSnapshot();
   const [next, followed] = [store.snapshot(30), store.snapshot(35, { lineage: 'elm' })];
+  expect(await backfillUpTo(store, next, revertedEtcd(), followed.id)).toEqual([]);
+});
+
+test.each([
+  ['before', 1_000],
+  ['after', 0],
+])('S35: a gap is not filled if a revert may be hidden %s its snapshot', async (_, ordinal) => {
+  // An unreadable snapshot raises the ordinal by 1,000, with or without a revert.
+  const { store } = await behindSnapshot();
+  const [next, followed] = [
+    store.snapshot(30, { ordinal }),
+    store.snapshot(35, { ordinal: 1_000 }),
+  ];
   expect(await backfillUpTo(store, next, revertedEtcd(), followed.id)).toEqual([]);
 });
 
@@ -205,6 +225,45 @@ test('S35: a gap is not filled while etcd may have been reverted', async () => {
   const ended = "etcd's history differs from the one in the backup store";
   await follow(snapshotAt30(store), { ...etcd, snapshot }, { ended });
   expect(upload).not.toHaveBeenCalled();
+});
+
+/** Reverts etcd during the first upload of a backfill, and waits until the node has noticed. */
+async function revertDuringUpload(firstUpload: () => Promise<null>) {
+  const { store, first } = await behindSnapshot();
+  addDigest(store, first, 20);
+  const etcd = new ScriptedHistory(...writesUpTo(30));
+  let run = { id: 'before', witnessed: new Set<string>() };
+  const upload = vi.spyOn(ContinuousBackup.prototype, 'store').mockImplementationOnce(() => {
+    [etcd.writes, run] = [revertedWrites(), { ...run, id: 'after' }];
+    etcd.breakWatches();
+    return firstUpload();
+  });
+  onTestFinished(() => upload.mockRestore());
+  const clock: Clock = {
+    ...systemClock,
+    // Retries come sooner, but deadlines do not.
+    setTimeout: (task, ms) => systemClock.setTimeout(task, ms <= 5_000 ? ms / 100 : ms),
+  };
+  const reader = new DigestReader({ clock, scan: scanScripted, runOf: () => run });
+  const follow = await nodeOf(store, { clock, reader });
+  const ended = "etcd's history differs from the one in the backup store";
+  await follow(snapshotAt30(store), etcd.endpoint, { ended });
+  // This is long enough for the attempt to end, and for several retries.
+  await setTimeout(500);
+  return { store, first, upload };
+}
+
+test('S35: a backfill is not retried after etcd was reverted', async () => {
+  const { upload } = await revertDuringUpload(() =>
+    Promise.reject(new Error('The store is down.')),
+  );
+  expect(upload).toHaveBeenCalledOnce();
+});
+
+test('S35: a gap is not filled if etcd is reverted during the attempt', async () => {
+  const { store, first } = await revertDuringUpload(async () => null);
+  const log = await listChangeLog(store.objects, first, { keys: [], signal });
+  expect(log.end.revision).toBe(20);
 });
 
 test('S34: a gap is not filled unencrypted once the snapshots are encrypted', async () => {
