@@ -142,6 +142,19 @@ export const restoreGuards: readonly Guard[] = [
     },
   },
   {
+    id: 'S15-quorum-in-gossip',
+    rule: 'S15',
+    guard: 'a rebuilt cluster does not start while gossip shows that the old one has quorum',
+    prevents: 'A rebuild that was requested during an election starts a second cluster.',
+    file: 'src/cluster/local-member/second-cluster.ts',
+    find: 'formerPeers().find(runsWithQuorum)?.name',
+    without: 'undefined',
+    caughtBy: {
+      file: 'test/unit/cluster/local-member/launch.test.ts',
+      test: 'is not started if only gossip shows that an old member has quorum',
+    },
+  },
+  {
     id: 'S2-machine-that-is-away',
     rule: 'S2',
     guard: 'a missing voter of the snapshot may still have its data',

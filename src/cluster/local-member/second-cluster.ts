@@ -7,6 +7,7 @@ import {
   servesReplaced,
 } from '../../../machines/lifecycle/second-cluster.ts';
 import { joinWithAnd } from '../../../machines/phrases.ts';
+import { runsWithQuorum } from '../../../machines/quorum.ts';
 import { requireQuorumOf } from '../../adapters/etcd/client/require-quorum.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import type { DiskHost } from '../disk/host.ts';
@@ -71,13 +72,14 @@ export async function refuseNeedlessRebuild({
   const { stage, plan } = identity?.plan ?? {};
   const { isRebuild, replaces } = plan?.snapshot ?? {};
   if (stage !== 'launched' || !isRebuild || identity?.memberId !== null) return;
-  const formerPeers = (gossip?.peers() ?? []).filter(({ lineage }) => lineage === replaces);
-  const probes = formerPeers.map(async ({ name, clientUrl, clusterId }) => {
+  const formerPeers = () => (gossip?.peers() ?? []).filter(({ lineage }) => lineage === replaces);
+  const probes = formerPeers().map(async ({ name, clientUrl, clusterId }) => {
     await requireQuorumOf(clusterId, endpoints.at(clientUrl), { timeoutMs: 1_000 });
     return name;
   });
-  const serving = await Promise.any(probes).catch(() => null);
-  if (serving === null) return;
+  // A firewall may block etcd's ports and still let gossip through (S1).
+  const serving = await Promise.any(probes).catch(() => formerPeers().find(runsWithQuorum)?.name);
+  if (serving === undefined) return;
   throw new E2dError(
     `Refusing to start a second cluster (S15): ${serving} reports that the original cluster ` +
       'has quorum again.',

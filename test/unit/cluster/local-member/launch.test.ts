@@ -1,6 +1,7 @@
 import { asapScheduler, of } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import type { Identity, Peer } from '../../../../machines/facts.ts';
+import { refuseNeedlessRebuild } from '../../../../src/cluster/local-member/second-cluster.ts';
 import { createEffects } from '../../../../src/node/effects.ts';
 import { hostCheck, identity, peer } from '../../../support/builders.ts';
 import { type HostScript, nodeOn } from '../../node/scripted-host.ts';
@@ -102,4 +103,41 @@ describe('a manual restore that replaces a cluster', () => {
       'launch',
     ]);
   });
+});
+
+describe('a rebuild that has not served yet (S15)', () => {
+  const snapshot = {
+    id: 's',
+    sha256: '0'.repeat(64),
+    revision: 9,
+    replaces: 'l1',
+    isRebuild: true,
+  };
+  const plan = { id: 'p1', coordinator: 'id-a', members: [], snapshot };
+  const own = identity('a', { plan: { stage: 'launched', plan } });
+  const former = peer('b', { status: 'starting', data: 'readable', lineage: 'l1' });
+  const blocked = () => Promise.reject(new Error('blocked'));
+
+  function checkNextTo(other: Peer, answer: () => Promise<unknown>) {
+    return refuseNeedlessRebuild({
+      host: { readIdentity: async () => own },
+      gossip: { peers: () => [other] },
+      endpoints: { at: () => ({ status: answer, linearizableRead: answer }) },
+    } as never);
+  }
+
+  test.each([
+    ['its etcd', former, async () => ({})],
+    ['only gossip', { ...former, status: 'running' }, blocked],
+  ] as const)('is not started if %s shows that an old member has quorum', (_, other, answer) =>
+    expect(checkNextTo(other, answer)).rejects.toThrow('b reports that the original cluster'),
+  );
+
+  test.each([
+    ['has no quorum', former],
+    ['had quorum until it failed', { ...former, status: 'running', liveness: 'failed' }],
+    ['serves another lineage', { ...former, status: 'running', lineage: 'l2' }],
+  ] as const)('is started next to a node that %s', (_, other) =>
+    expect(checkNextTo(other, blocked)).resolves.toBeUndefined(),
+  );
 });
