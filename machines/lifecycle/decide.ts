@@ -322,6 +322,7 @@ function waitForOthersData(facts: LifecycleFacts): Decision | null {
       'automatically';
     return { ...wait, reason, ...advise(runCommand(['recover'], { on })) };
   }
+  if (holders.every(waitsForOperator)) return { ...wait, ...adviceOnWaitingHolders(holders, has) };
   const absent = holders.filter(({ liveness }) => liveness !== 'alive');
   const reason = `${has} that already exists. Waiting for that cluster to respond`;
   // The answers to this node may go to the other one, so that running nodes seem to be down.
@@ -338,6 +339,24 @@ function waitForOthersData(facts: LifecycleFacts): Decision | null {
   }
   const start = takeAction('start-members', `Start ${namesOf(absent)}.`);
   return { ...wait, reason, ...(absent.length > 0 && { remedies: [start] }) };
+}
+
+function waitsForOperator({ liveness, status, needsOperator }: Peer): boolean {
+  return liveness === 'alive' && status === 'surveying' && needsOperator === true;
+}
+
+/** S28: these nodes start no etcd by themselves, so their cluster will not respond. */
+function adviceOnWaitingHolders(holders: readonly Peer[], has: string) {
+  const on = holders.map(({ name }) => name);
+  const separate =
+    'Only if that is another cluster, such as a copy, give each cluster its own gossip key.';
+  return {
+    reason: `${has} that does not start without an operator`,
+    remedies: [
+      takeAction('start-members', words`${runOn(on, 'status')} to see why.`, on),
+      takeAction('change-flags', separate),
+    ],
+  };
 }
 
 /** S1: such a disk may be empty or have the newest data, so it is too early for a recovery. */

@@ -798,6 +798,21 @@ test('S2: a node that waits for too few data holders says how to recover', () =>
   expect(beside(holder).reason).toContain('Waiting for that cluster');
 });
 
+test('S28: a node says what to do if all nodes with data wait for an operator', () => {
+  const waiting = { data: 'readable', status: 'surveying', needsOperator: true } as const;
+  const beside = (...peers: LifecycleFacts['peers']) => decide(lifecycleFacts({ peers }));
+  expect(beside(peer('b', waiting), peer('c', waiting))).toMatchObject({
+    kind: 'wait',
+    reason: 'b and c have data from a cluster that does not start without an operator',
+    remedies: [
+      { action: 'start-members', on: ['b', 'c'] },
+      { action: 'change-flags', text: expect.stringMatching(/^Only if that is another cluster/) },
+    ],
+  });
+  const starting = peer('c', { ...waiting, status: 'starting' });
+  expect(beside(peer('b', waiting), starting).reason).toContain('Waiting for that cluster');
+});
+
 test.each([
   ['serves', { status: 'running', requiredSize: 3 }],
   ['is starting', { status: 'starting', requiredSize: 1 }],
