@@ -7,6 +7,8 @@ interface Private {
   readonly steadySinceMs: number | null;
   /** Since when this learner's log has been caught up while its etcd does not serve. */
   readonly muteSinceMs: number | null;
+  /** Since when this learner has named a leader while no voter that it reaches has one. */
+  readonly strandedSinceMs: number | null;
   /** Since when the cluster has served without the node that proposed our pending rollback. */
   readonly orphanedSinceMs: number | null;
   /** True once an unresponsive learner was restarted, which happens at most once per admission. */
@@ -22,6 +24,7 @@ interface Private {
 const privateFields: Private = {
   steadySinceMs: null,
   muteSinceMs: null,
+  strandedSinceMs: null,
   orphanedSinceMs: null,
   wasRoused: false,
   failedChanges: 0,

@@ -129,6 +129,13 @@ export const etcdRegion = memberSetup.createStateConfig({
           description: 'etcd answers its probes.',
           tags: ['serving'],
           always: { guard: 'etcdFails', target: 'unhealthy' },
+          on: {
+            'members.unlisted': {
+              guard: withField('learnerIsStranded', 'atMs'),
+              target: '#member.active.etcd.abortingStuckStart',
+              meta: { rule: 'S24' },
+            },
+          },
         },
         unhealthy: {
           description: 'etcd is running, but does not answer its probes.',

@@ -46,14 +46,29 @@ export function learnerIsStuck(
   return atMs - muteSinceMs >= settings.muteGraceMs + applyingMs;
 }
 
+/** Much longer than an election, and shorter than an operator needs to start a recovery. */
+const strandedLearnerMs = 15_000;
+
+/**
+ * A learner holds no elections, so its etcd names a lost leader for as long as it runs. This node
+ * would keep reporting quorum, which blocks a recovery (S24, S28). A restart clears the leader.
+ */
+export function learnerIsStranded({ strandedSinceMs }: MemberContext, atMs: number): boolean {
+  return strandedSinceMs !== null && atMs - strandedSinceMs >= strandedLearnerMs;
+}
+
 /** Requests the stop of an etcd that runs but does not serve. */
 export function unresponsiveStopRequest(context: MemberContext): EffectInput<'stopEtcd'> {
-  return {
-    graceMs: 1_000,
-    ...(context.wasRoused
-      ? because('S13', 'this learner has caught up, but its etcd has not opened the client port')
-      : because('S27', 'etcd does not serve with the new binary or settings, so it falls back')),
-  };
+  return { graceMs: 1_000, ...unresponsiveStopReason(context) };
+}
+
+function unresponsiveStopReason({ strandedSinceMs, wasRoused }: MemberContext) {
+  if (strandedSinceMs !== null) {
+    return because('S24', 'no voter confirms the leader of this learner, so its etcd is restarted');
+  }
+  return wasRoused
+    ? because('S13', 'this learner has caught up, but its etcd has not opened the client port')
+    : because('S27', 'etcd does not serve with the new binary or settings, so it falls back');
 }
 
 export function recordLearnerRestart(_: MemberContext): MemberUpdate {

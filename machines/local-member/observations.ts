@@ -7,6 +7,7 @@ import type { ChangeOutcome } from '../membership/effects.ts';
 import { updateSuspicions } from '../membership/suspicions.ts';
 import { message } from '../messages.ts';
 import type { OwnProbe } from '../probe-facts.ts';
+import { committedIndex } from '../quorum.ts';
 import type { MemberContext, MemberUpdate } from './context.ts';
 import {
   etcdServes,
@@ -27,6 +28,7 @@ const noObservations = {
   suspicions: [],
   steadySinceMs: null,
   muteSinceMs: null,
+  strandedSinceMs: null,
   orphanedSinceMs: null,
 } as const satisfies MemberUpdate;
 
@@ -75,7 +77,7 @@ export function recordProbe(context: MemberContext, rawProbe: OwnProbe): MemberU
  * an occasional slow answer cannot keep a dead member in the list forever.
  */
 export function recordUnlistedMembers(
-  { observation, silentSinceMs }: MemberContext,
+  { observation, silentSinceMs, strandedSinceMs, probe }: MemberContext,
   seen: {
     readonly atMs: number;
     readonly members?: readonly Member[];
@@ -84,12 +86,16 @@ export function recordUnlistedMembers(
 ): MemberUpdate {
   const { atMs, members = [], statuses } = seen;
   const known = members.length === 0 ? observation?.members : members;
+  const own = ownStatus({ probe });
+  const isStranded =
+    own?.learner && own.leaderId !== null && committedIndex(statuses) === undefined;
   return {
     observation: known === undefined ? null : { members: known, statuses, progress: null },
     observedAtMs: atMs,
     silentSinceMs: unreachableSince(silentSinceMs, { members: known ?? [], statuses }, atMs),
     steadySinceMs: null,
     muteSinceMs: null,
+    strandedSinceMs: isStranded ? (strandedSinceMs ?? atMs) : null,
   };
 }
 
@@ -111,6 +117,7 @@ export function recordObservation(
     silentSinceMs: unreachableSince(context.silentSinceMs, observation, atMs),
     steadySinceMs: steady ? (context.steadySinceMs ?? atMs) : null,
     muteSinceMs: isUnresponsive ? (context.muteSinceMs ?? atMs) : null,
+    strandedSinceMs: null,
     // An operator may stop members of a paused cluster, so their timeout starts after the pause.
     suspicions: observedPause(context)
       ? []
@@ -159,7 +166,7 @@ function unreachableSince(
 
 /** Observations from before a stall of this process are no evidence about other members (S17). */
 export function distrustObservations(_: MemberContext): MemberUpdate {
-  return { suspicions: [], steadySinceMs: null };
+  return { suspicions: [], steadySinceMs: null, strandedSinceMs: null };
 }
 
 /** Takes the member list from a completed change, so that the change is not requested again. */

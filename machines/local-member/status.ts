@@ -29,7 +29,10 @@ export function ownMember(context: ClusterView): Member | undefined {
   return context.observation?.members.find(({ id }) => id === memberId);
 }
 
-/** A learner cannot serve linearizable reads, so for a learner it is enough to have a leader. */
+/**
+ * A learner cannot serve linearizable reads, so for a learner it is enough to have a leader. See
+ * `learnerIsStranded` for a leader that is lost.
+ */
 export function quorumIsHeld(context: ClusterView): boolean {
   const status = ownStatus(context);
   if (status?.learner) return status.leaderId !== null;

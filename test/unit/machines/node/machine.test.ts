@@ -578,6 +578,23 @@ describe('standing', () => {
     expect(waitingFor(run.snapshot)).not.toHaveProperty('remedies');
   });
 
+  test('S24: a learner is restarted once no voter has confirmed its leader for 15 s', () => {
+    const unlisted = (atMs: number, statuses = {}) =>
+      ({ type: 'members.unlisted', atMs, fault: unavailableError, statuses }) as const;
+    const leaderless = { mb: status('b', { leaderId: null }), mnew: learnerStatus };
+    const run = learner()
+      .send(unlisted(0))
+      .send(observed(1_000, seen(500)));
+    run.send(unlisted(15_000)).send(unlisted(16_000, seen(500).statuses));
+    run.send(unlisted(30_000, leaderless)).send(unlisted(44_999, leaderless));
+    expect(run.state).toContain('etcd.up.healthy');
+    run.send(unlisted(45_000, leaderless));
+    expect(run.input('stopEtcd', 'rouseEtcd').reason.rule).toBe('S24');
+    run.done('stopEtcd', null, 'rouseEtcd').done('launchEtcd', { pid: 8 });
+    run.send(probed({ status: learnerStatus, linearizable: unavailableError }));
+    expect(run.send(unlisted(46_000)).state).toContain('etcd.up.healthy');
+  });
+
   test('a learner is promoted once it has stayed within the lag for the stated time (S13)', () => {
     const run = learner();
     expect(run.state).toContain('standing.learning');

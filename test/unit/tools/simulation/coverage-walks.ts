@@ -272,6 +272,13 @@ export const walks: Readonly<Record<string, () => ChartRun>> = {
   'a learner that has caught up is started anew, for its etcd does not serve': () =>
     unresponsiveLearner().done('stopEtcd', null, 'rouseEtcd'),
   'the etcd of such a learner does not end': () => unresponsiveLearner().fails('rouseEtcd'),
+  'a learner is restarted because no voter confirms its leader': () => {
+    const unlisted = { type: 'members.unlisted', fault: unavailableError, statuses: {} } as const;
+    return learning()
+      .send({ ...unlisted, atMs: 0 })
+      .send({ ...unlisted, atMs: 15_000 })
+      .done('stopEtcd', null, 'rouseEtcd');
+  },
   'an operator calls off what a coordinator that is gone has left': () =>
     acknowledgedRollbackRun({ liveness: 'failed' }).send({
       type: 'operator.restore.requested',

@@ -3,6 +3,7 @@ import { requestSettings } from '../../../../src/adapters/etcd/e2d-keys/cluster-
 import { type Fault, inject } from '../../../../src/tools/simulation/faults.ts';
 import { clearClusterState } from '../../../../src/tools/simulation/operator/actions.ts';
 import { isOneHealthyCluster, repair } from '../../../../src/tools/simulation/repair.ts';
+import { statusOf } from '../../../../src/tools/simulation/status-of.ts';
 import {
   clientOf,
   emptyWorld,
@@ -24,6 +25,28 @@ test('recovers from the one member whose database is not damaged', async () => {
   expect(isOneHealthyCluster(world)).toBe(false);
   const { log, violations } = await repair(world, ignore);
   expect([log, violations]).toEqual([['e2d recover on n3'], []]);
+});
+
+test('recovers if the leader is lost while a learner catches up', async () => {
+  const { world, pass, changes } = await settledWorld();
+  const processes = () => [...world.etcd.clusters().values()].flatMap((one) => one.processes);
+  const leader = world.machines.find(({ address }) =>
+    processes().some(({ host, role }) => host === address && role === 'leader'),
+  )!;
+  const [learner, survivor] = world.machines.filter((one) => one !== leader);
+  const start = learner!.powerOff();
+  learner!.disk.wipe();
+  start();
+  const isLearning = () => statusOf(learner!)?.quorum.state === 'held';
+  for (let step = 0; step < 3_000 && !isLearning(); step += 1) await pass(10);
+  expect(changes.at(-1)).toMatchObject({ kind: 'addLearner' });
+  leader.powerOff();
+  leader.isGone = true;
+  await pass(30_000);
+  expect(statusOf(learner!)?.quorum.state).toBe('lost');
+  const { log, violations } = await repair(world, ignore);
+  expect(violations).toEqual([]);
+  expect(log).toContain(`e2d recover on ${survivor!.name}`);
 });
 
 test('raises the removal limit that keeps a node from rejoining', async () => {
