@@ -1,4 +1,5 @@
 import type { Remedy } from '../../../../machines/remedy.ts';
+import { stepBetween } from '../../../../machines/versions/version-conflicts.ts';
 import type { E2dError } from '../../../base/errors/e2d-error.ts';
 import { RefusalWithRemedies } from '../../../cluster/recovery/refusals.ts';
 import type { World } from '../world.ts';
@@ -67,15 +68,19 @@ function commandStep(args: readonly string[], risk: number, context: RemedyConte
 /** Reads an error, which may name another node to run the command on, or another source. */
 async function suggestedSteps(
   error: E2dError,
-  [command]: readonly string[],
+  refused: readonly string[],
   context: RemedyContext,
 ): Promise<readonly Step[]> {
+  const [command] = refused;
   if (error instanceof RefusalWithRemedies) return remedySteps(error.remedies, context);
   const [point] = error.restorePoints;
   const args = command === 'recover' ? ['recover', '--source'] : ['restore'];
   const pointSteps = (risk: number) =>
     point === undefined ? [] : [commandStep([...args, point], risk, context)];
-  if (!(error instanceof RestoreFailed)) return pointSteps(risks.suggested);
+  if (!(error instanceof RestoreFailed)) {
+    const elsewhere = error.code === 'E2D_SNAPSHOT_NEWER' ? onNewerEtcd(refused, context) : [];
+    return [...elsewhere, ...pointSteps(risks.suggested)];
+  }
   const inStatus = await stepsFor(
     { ...context.node, report: error.report },
     context.nodes,
@@ -85,6 +90,14 @@ async function suggestedSteps(
   if (command === 'restore') return [...pointSteps(risks.next), ...inStatus];
   const sourcesLeft = await remedySteps(error.sourcesLeft, context);
   return [...sourcesLeft.map((step) => ({ ...step, risk: risks.suggested })), ...inStatus];
+}
+
+/** Repeats a command on each node that has a newer etcd, as the refusal suggests. */
+function onNewerEtcd(args: readonly string[], context: RemedyContext): readonly Step[] {
+  const versionOn = ({ report }: Node) => report.etcd.version ?? '';
+  return context.nodes
+    .filter((node) => stepBetween(versionOn(context.node), versionOn(node)) > 0)
+    .map((node) => commandStep(args, riskOf(args), { ...context, node }));
 }
 
 /** Returns no step for an action that is impossible, such as bringing back a destroyed disk. */
