@@ -1,4 +1,4 @@
-import { runOn, words } from '../advice/wording.ts';
+import { option, runOn, words } from '../advice/wording.ts';
 import type { ClusterSummary, Peer } from '../facts.ts';
 import { isToLeave, leftOnRequest } from '../membership/size.ts';
 import { joinWithAnd } from '../phrases.ts';
@@ -348,8 +348,7 @@ function waitsForOperator({ liveness, status, needsOperator }: Peer): boolean {
 /** S28: these nodes start no etcd by themselves, so their cluster will not respond. */
 function adviceOnWaitingHolders(holders: readonly Peer[], has: string) {
   const on = holders.map(({ name }) => name);
-  const separate =
-    'Only if that is another cluster, such as a copy, give each cluster its own gossip key.';
+  const separate = words`Only if that is another cluster, such as a copy, give this cluster a new key with ${option('gossip-key-file')}, and ${{ action: 'apply-to-waiting' }}.`;
   return {
     reason: `${has} that does not start without an operator`,
     remedies: [
