@@ -132,7 +132,7 @@ export const etcdRegion = memberSetup.createStateConfig({
           on: {
             'members.unlisted': {
               guard: withField('learnerIsStranded', 'atMs'),
-              target: '#member.active.etcd.abortingStuckStart',
+              target: '#member.active.etcd.stoppingStrandedLearner',
               meta: { rule: 'S24' },
             },
           },
@@ -204,6 +204,22 @@ export const etcdRegion = memberSetup.createStateConfig({
         src: 'stopEtcd',
         input: ({ context }) => unresponsiveStopRequest(context),
         onDone: { target: 'launching' },
+        onError: {
+          target: 'backingOff',
+          actions: withError('recordLaunchError'),
+        },
+      },
+    },
+    stoppingStrandedLearner: {
+      description: 'Stops a learner whose leader is lost, and reads its data for a recovery.',
+      invoke: {
+        id: 'stopStrandedLearner',
+        src: 'stopEtcd',
+        input: {
+          graceMs: 1_000,
+          ...because('S24', 'no voter confirms the leader of this learner, so it is restarted'),
+        },
+        onDone: { ...decideAgain, actions: ['forgetEtcd', 'send member.ended'] },
         onError: {
           target: 'backingOff',
           actions: withError('recordLaunchError'),

@@ -59,16 +59,12 @@ export function learnerIsStranded({ strandedSinceMs }: MemberContext, atMs: numb
 
 /** Requests the stop of an etcd that runs but does not serve. */
 export function unresponsiveStopRequest(context: MemberContext): EffectInput<'stopEtcd'> {
-  return { graceMs: 1_000, ...unresponsiveStopReason(context) };
-}
-
-function unresponsiveStopReason({ strandedSinceMs, wasRoused }: MemberContext) {
-  if (strandedSinceMs !== null) {
-    return because('S24', 'no voter confirms the leader of this learner, so its etcd is restarted');
-  }
-  return wasRoused
-    ? because('S13', 'this learner has caught up, but its etcd has not opened the client port')
-    : because('S27', 'etcd does not serve with the new binary or settings, so it falls back');
+  return {
+    graceMs: 1_000,
+    ...(context.wasRoused
+      ? because('S13', 'this learner has caught up, but its etcd has not opened the client port')
+      : because('S27', 'etcd does not serve with the new binary or settings, so it falls back')),
+  };
 }
 
 export function recordLearnerRestart(_: MemberContext): MemberUpdate {

@@ -68,7 +68,11 @@ export function recordProbe(context: MemberContext, rawProbe: OwnProbe): MemberU
   const serves = probe.linearizable === 'ok';
   const failedStarts = serves ? 0 : context.failedStarts;
   const probedVersion = ownStatus({ probe })?.version ?? context.probedVersion;
-  return { probe, failedStarts, probedVersion, databaseBytes: probe.databaseBytes };
+  // Only a leader can advance a learner's log.
+  const hasAdvanced = ownStatus({ probe })?.raftIndex !== ownStatus(context)?.raftIndex;
+  const strandedSinceMs = hasAdvanced ? null : context.strandedSinceMs;
+  const { databaseBytes } = probe;
+  return { probe, failedStarts, probedVersion, databaseBytes, strandedSinceMs };
 }
 
 /**

@@ -334,7 +334,7 @@ export const nodeGuards: readonly Guard[] = [
     guard: 'a node clears its suspicions after it has stalled',
     prevents: 'A node removes members because it was too slow to hear them.',
     file: 'machines/local-member/observations.ts',
-    find: 'return { suspicions: [], steadySinceMs: null };',
+    find: 'return { suspicions: [], steadySinceMs: null, strandedSinceMs: null };',
     without: 'return {};',
     caughtBy: caughtBy('clears its suspicions after its event loop has stalled (S17)'),
   },

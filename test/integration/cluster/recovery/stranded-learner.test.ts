@@ -48,9 +48,17 @@ test('S24: a learner whose leader is lost stops reporting quorum, so a recovery 
     { what: 'the restarted learner reports no quorum', withinMs: 30_000, everyMs: 300, explain },
   );
 
-  // For the same reason the survivor cannot read the learner's revision, and needs --source.
-  const flags = ['--yes', '--lineage', lineage, '--source', 'this-node'];
-  const { code, stdout, stderr } = await survivor.run('recover', ...flags);
+  await waitUntil(
+    async () =>
+      (await survivor.report()).peers.some(({ name, log }) => name === learner.name && log),
+    { what: 'the learner announces the end of its log', withinMs: 15_000, explain },
+  );
+
+  // Either node may have the longer log. The other one then says where to recover.
+  const recoverOn = (node: TestNode) => node.run('recover', '--yes', '--lineage', lineage);
+  const first = await recoverOn(survivor);
+  const isRedirected = first.stderr.includes(`The most complete data is on ${learner.name}`);
+  const { code, stdout, stderr } = isRedirected ? await recoverOn(learner) : first;
   expect(code, stdout + stderr).toBe(0);
   leader.start();
   await waitForNewLineage(cluster, lineage);

@@ -586,13 +586,15 @@ describe('standing', () => {
       .send(unlisted(0))
       .send(observed(1_000, seen(500)));
     run.send(unlisted(15_000)).send(unlisted(16_000, seen(500).statuses));
-    run.send(unlisted(30_000, leaderless)).send(unlisted(44_999, leaderless));
+    const advanced = { ...learnerStatus, raftIndex: learnerStatus.raftIndex + 1 };
+    run.send(unlisted(17_000)).send(probed({ status: advanced, linearizable: unavailableError }));
+    run.send(unlisted(32_000, leaderless)).send(unlisted(46_999, leaderless));
     expect(run.state).toContain('etcd.up.healthy');
-    run.send(unlisted(45_000, leaderless));
-    expect(run.input('stopEtcd', 'rouseEtcd').reason.rule).toBe('S24');
-    run.done('stopEtcd', null, 'rouseEtcd').done('launchEtcd', { pid: 8 });
-    run.send(probed({ status: learnerStatus, linearizable: unavailableError }));
-    expect(run.send(unlisted(46_000)).state).toContain('etcd.up.healthy');
+    run.send(unlisted(47_000, leaderless));
+    expect(run.input('stopEtcd', 'stopStrandedLearner').reason.rule).toBe('S24');
+    run.done('stopEtcd', null, 'stopStrandedLearner');
+    expect(run.events.at(-1), 'the disk is read again').toMatchObject({ type: 'host.surveyed' });
+    expect(run.state).toContain('etcd.launching');
   });
 
   test('a learner is promoted once it has stayed within the lag for the stated time (S13)', () => {

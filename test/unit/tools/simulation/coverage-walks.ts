@@ -272,13 +272,10 @@ export const walks: Readonly<Record<string, () => ChartRun>> = {
   'a learner that has caught up is started anew, for its etcd does not serve': () =>
     unresponsiveLearner().done('stopEtcd', null, 'rouseEtcd'),
   'the etcd of such a learner does not end': () => unresponsiveLearner().fails('rouseEtcd'),
-  'a learner is restarted because no voter confirms its leader': () => {
-    const unlisted = { type: 'members.unlisted', fault: unavailableError, statuses: {} } as const;
-    return learning()
-      .send({ ...unlisted, atMs: 0 })
-      .send({ ...unlisted, atMs: 15_000 })
-      .done('stopEtcd', null, 'rouseEtcd');
-  },
+  'a learner is restarted because no voter confirms its leader': () =>
+    strandedLearner().done('stopEtcd', null, 'stopStrandedLearner'),
+  'the etcd of a stranded learner does not stop': () =>
+    strandedLearner().fails('stopStrandedLearner'),
   'an operator calls off what a coordinator that is gone has left': () =>
     acknowledgedRollbackRun({ liveness: 'failed' }).send({
       type: 'operator.restore.requested',
@@ -484,6 +481,13 @@ const caughtUp = {
   statuses: { mb: status('b', { leaderId: 'mb' }) },
   progress: { commit: 1_000, match: { mnew: 950 } },
 };
+
+function strandedLearner(): ChartRun {
+  const unlisted = { type: 'members.unlisted', fault: unavailableError, statuses: {} } as const;
+  return learning()
+    .send({ ...unlisted, atMs: 0 })
+    .send({ ...unlisted, atMs: 15_000 });
+}
 
 function unresponsiveLearner(): ChartRun {
   const run = new ChartRun().done('prepare', prepared()).send(answer(null));
