@@ -131,7 +131,7 @@ export const etcdRegion = memberSetup.createStateConfig({
           always: { guard: 'etcdFails', target: 'unhealthy' },
           on: {
             'members.unlisted': {
-              guard: withField('learnerIsStranded', 'atMs'),
+              guard: { type: 'learnerIsStranded', params: ({ event }) => event },
               target: '#member.active.etcd.stoppingStrandedLearner',
               meta: { rule: 'S24' },
             },

@@ -1,9 +1,10 @@
 import { loadingMs } from '../database-time.ts';
+import type { MembersObservation } from '../facts.ts';
 import { otherEndpoints } from '../membership/change-inputs.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { MemberContext, MemberUpdate } from './context.ts';
 import { recordFallbackServed } from './fallback.ts';
-import { etcdServes } from './status.ts';
+import { etcdServes, hasUnconfirmedLeader } from './status.ts';
 
 /** Any answer counts, because an etcd that rejects a request is alive too. */
 export function etcdAnswers({ probe }: MemberContext): boolean {
@@ -53,8 +54,12 @@ const strandedLearnerMs = 15_000;
  * A learner holds no elections, so its etcd names a lost leader for as long as it runs. This node
  * would keep reporting quorum, which blocks a recovery (S24, S28). A restart clears the leader.
  */
-export function learnerIsStranded({ strandedSinceMs }: MemberContext, atMs: number): boolean {
-  return strandedSinceMs !== null && atMs - strandedSinceMs >= strandedLearnerMs;
+export function learnerIsStranded(
+  context: MemberContext,
+  { atMs, statuses }: Pick<MembersObservation, 'statuses'> & { readonly atMs: number },
+): boolean {
+  const isOverdue = atMs - (context.strandedSinceMs ?? atMs) >= strandedLearnerMs;
+  return isOverdue && hasUnconfirmedLeader(context, statuses);
 }
 
 /** Requests the stop of an etcd that runs but does not serve. */

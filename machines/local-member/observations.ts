@@ -7,11 +7,11 @@ import type { ChangeOutcome } from '../membership/effects.ts';
 import { updateSuspicions } from '../membership/suspicions.ts';
 import { message } from '../messages.ts';
 import type { OwnProbe } from '../probe-facts.ts';
-import { committedIndex } from '../quorum.ts';
 import type { MemberContext, MemberUpdate } from './context.ts';
 import {
   etcdServes,
   foreignClusterCode,
+  hasUnconfirmedLeader,
   isAdmittedLearner,
   observedPause,
   ownLag,
@@ -90,9 +90,7 @@ export function recordUnlistedMembers(
 ): MemberUpdate {
   const { atMs, members = [], statuses } = seen;
   const known = members.length === 0 ? observation?.members : members;
-  const own = ownStatus({ probe });
-  const isStranded =
-    own?.learner && own.leaderId !== null && committedIndex(statuses) === undefined;
+  const isStranded = hasUnconfirmedLeader({ probe }, statuses);
   return {
     observation: known === undefined ? null : { members: known, statuses, progress: null },
     observedAtMs: atMs,

@@ -223,7 +223,7 @@ const errorsByReason: Readonly<Record<Refusal['reason'], RefusalError>> = {
   newer: {
     code: 'E2D_SNAPSHOT_NEWER',
     remedy:
-      'Use the etcd version that wrote the snapshot, or a newer one. Another node may have it.',
+      'Use the etcd version that wrote the snapshot, or a newer one, here or on another node.',
   },
 };
 

@@ -144,6 +144,15 @@ export const intendedChanges: readonly IntendedChange[] = [
       return { ...next, effects };
     },
   },
+  {
+    id: 'stranded-learner',
+    revision: 4,
+    reason: 'A learner is restarted if no voter confirms its leader (S24).',
+    undo: (step) =>
+      step.before !== null && started(step, 'stopStrandedLearner') !== null
+        ? { snapshot: step.before, effects: [] }
+        : null,
+  },
 ];
 
 type Effect = Entry['effects'][number];

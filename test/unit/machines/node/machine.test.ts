@@ -5,6 +5,7 @@ import type { ClusterAnswer, Identity, Peer } from '../../../../machines/facts.t
 import type { ChangeOutcome } from '../../../../machines/membership/effects.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import type { NodeEvent } from '../../../../machines/node/events.ts';
+import type { Entry } from '../../../../src/node/event-log/entry.ts';
 import { waitingFor } from '../../../../src/node/reports/waiting-for.ts';
 import {
   evidence,
@@ -25,6 +26,7 @@ import {
   probed,
   settledVoter,
 } from '../../../support/chart-run.ts';
+import { expectIntendedChange } from '../../../support/intended-change.ts';
 
 const unavailableError = { code: 'unavailable', message: 'nobody answers' };
 const members = [member('a'), member('b'), member('c')];
@@ -578,9 +580,30 @@ describe('standing', () => {
     expect(waitingFor(run.snapshot)).not.toHaveProperty('remedies');
   });
 
+  const unlisted = (atMs: number, statuses = {}) =>
+    ({ type: 'members.unlisted', atMs, fault: unavailableError, statuses }) as const;
+
+  test('a learner is not restarted if a leader or its promotion shows at the last moment', () => {
+    const stranded = () => learner().send(unlisted(0));
+    expect(stranded().send(unlisted(15_000, seen(500).statuses)).state).toContain('up.healthy');
+    const promoted = stranded().send(probed({ status: { ...learnerStatus, learner: false } }));
+    expect(promoted.send(unlisted(15_000)).state).toContain('up.healthy');
+  });
+
+  test('the log of an earlier release that kept a stranded learner running still replays', () => {
+    const run = learner().send(unlisted(0)).send(unlisted(15_000));
+    expectIntendedChange(
+      'stranded-learner',
+      run,
+      (entries) => {
+        const [before, last] = entries.slice(-2) as [Entry, Entry];
+        return [...entries.slice(0, -1), { ...before, event: last.event, effects: [] }];
+      },
+      3,
+    );
+  });
+
   test('S24: a learner is restarted once no voter has confirmed its leader for 15 s', () => {
-    const unlisted = (atMs: number, statuses = {}) =>
-      ({ type: 'members.unlisted', atMs, fault: unavailableError, statuses }) as const;
     const leaderless = { mb: status('b', { leaderId: null }), mnew: learnerStatus };
     const run = learner()
       .send(unlisted(0))
