@@ -41,7 +41,7 @@ const FONT = 'Helvetica,Arial,sans-serif';
 
 /** Sizes are in points. Text gets extra space, because fonts differ between machines. */
 const GRAPH = [
-  `graph [bgcolor=white, compound=true, nodesep=0.42, ranksep=0.36, pad=0.1, fontname="${FONT}", fontsize=11]`,
+  `graph [bgcolor=white, compound=true, nodesep=0.32, ranksep=0.36, pad=0.1, fontname="${FONT}", fontsize=11]`,
   `node [shape=box, style="rounded,filled", fontname="${FONT}", fontsize=11, height=0.4]`,
   `edge [fontname="${FONT}", fontsize=10.5, arrowsize=0.75]`,
 ];
