@@ -49,11 +49,24 @@ export const restoreGuards: readonly Guard[] = [
     guard: 'a gap is filled only after a revert of etcd has been ruled out',
     prevents: 'A reverted etcd fills the gap with other writes.',
     file: 'src/cluster/backup/change-log/change-log.ts',
-    find: 'return this.#session?.verifier.isEtcdHistory === true;',
+    find: 'return this.#session?.follower.followsEtcdHistory === true;',
     without: 'return this.#session !== undefined;',
     caughtBy: {
       file: 'test/unit/cluster/backup/change-log/backfill.test.ts',
       test: 'while etcd may have been reverted',
+    },
+  },
+  {
+    id: 'S35-backfill-while-watching',
+    rule: 'S35',
+    guard: 'a comparison allows filling a gap only while its watch runs',
+    prevents: 'etcd is reverted unnoticed, and fills the gap with other writes.',
+    file: 'src/cluster/backup/change-log/change-follower.ts',
+    find: 'this.#isWatching ? verifier.isEtcdHistory : verifier.isRevertRuledOut',
+    without: 'verifier.isEtcdHistory',
+    caughtBy: {
+      file: 'test/unit/cluster/backup/change-log/backfill.test.ts',
+      test: 'once the watch has ended',
     },
   },
   {

@@ -68,6 +68,7 @@ export class ChangeFollower {
   #losesDeletions = false;
   /** The first revision that may lack deletions, until that has been ruled out. */
   #uncheckedRevision: number | null = null;
+  #isWatching = false;
   /** Serializes operations on the segment. */
   #queue: Promise<unknown> = Promise.resolve();
 
@@ -84,6 +85,12 @@ export class ChangeFollower {
   /** The end of the last complete segment, and when its last revision was seen. */
   get end(): { readonly point: ChainPoint; readonly seenMs: number } {
     return { point: this.#deps.verifier.end.point, seenMs: this.#seenMs };
+  }
+
+  /** S35: a comparison holds only while its watch runs, because a revert would break that watch. */
+  get followsEtcdHistory(): boolean {
+    const { verifier } = this.#deps;
+    return this.#isWatching ? verifier.isEtcdHistory : verifier.isRevertRuledOut;
   }
 
   /**
@@ -174,11 +181,16 @@ export class ChangeFollower {
     const { endpoint, spool, clock } = this.#deps;
     const responses = await endpoint.watch({ from: this.#lastRevision + 1, signal });
     let verifying: Promise<void> | undefined;
-    for await (const response of responses) {
-      if (verifying === undefined) this.#onWatchStarted(response);
-      verifying ??= this.#verify(upTo, signal).catch(abort);
-      await this.#serialize(() => this.#handleResponse(response, signal, abort));
-      if (spool.isFull || (this.#lastRevision >= upTo && !this.#isPartial)) break;
+    this.#isWatching = true;
+    try {
+      for await (const response of responses) {
+        if (verifying === undefined) this.#onWatchStarted(response);
+        verifying ??= this.#verify(upTo, signal).catch(abort);
+        await this.#serialize(() => this.#handleResponse(response, signal, abort));
+        if (spool.isFull || (this.#lastRevision >= upTo && !this.#isPartial)) break;
+      }
+    } finally {
+      this.#isWatching = false;
     }
     await Promise.race([verifying, pause(comparisonGraceMs, clock, signal)]);
     signal.throwIfAborted();

@@ -101,7 +101,7 @@ export class ChangeLog {
 
   /** False until a revert of etcd has been ruled out. */
   get isEtcdHistory(): boolean {
-    return this.#session?.verifier.isEtcdHistory === true;
+    return this.#session?.follower.followsEtcdHistory === true;
   }
 
   get endpoint(): LogSource {

@@ -2,6 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { FollowedChanges } from '../../../../../machines/backup/snapshot-facts.ts';
 import type { SnapshotRecord } from '../../../../../machines/backup/snapshot-record.ts';
+import { CompactedError } from '../../../../../src/adapters/etcd/client/etcd-error.ts';
 import { type Clock, systemClock } from '../../../../../src/base/clock/clock.ts';
 import { backfill } from '../../../../../src/cluster/backup/change-log/backfill.ts';
 import { ChangeSpool } from '../../../../../src/cluster/backup/change-log/change-spool.ts';
@@ -228,14 +229,14 @@ test('S35: a gap is not filled while etcd may have been reverted', async () => {
 });
 
 /** Reverts etcd during the first upload of a backfill, and waits until the node has noticed. */
-async function revertDuringUpload(firstUpload: () => Promise<null>) {
+async function revertDuringUpload(firstUpload: () => Promise<null>, watchError?: CompactedError) {
   const { store, first } = await behindSnapshot();
   addDigest(store, first, 20);
   const etcd = new ScriptedHistory(...writesUpTo(30));
   let run = { id: 'before', witnessed: new Set<string>() };
   const upload = vi.spyOn(ContinuousBackup.prototype, 'store').mockImplementationOnce(() => {
     [etcd.writes, run] = [revertedWrites(), { ...run, id: 'after' }];
-    etcd.breakWatches();
+    etcd.breakWatches(watchError);
     return firstUpload();
   });
   onTestFinished(() => upload.mockRestore());
@@ -246,7 +247,9 @@ async function revertDuringUpload(firstUpload: () => Promise<null>) {
   };
   const reader = new DigestReader({ clock, scan: scanScripted, runOf: () => run });
   const follow = await nodeOf(store, { clock, reader });
-  const ended = "etcd's history differs from the one in the backup store";
+  const ended = watchError
+    ? 'etcd compacted revisions before e2d could read them'
+    : "etcd's history differs from the one in the backup store";
   await follow(snapshotAt30(store), etcd.endpoint, { ended });
   // This is long enough for the attempt to end, and for several retries.
   await setTimeout(500);
@@ -260,8 +263,11 @@ test('S35: a backfill is not retried after etcd was reverted', async () => {
   expect(upload).toHaveBeenCalledOnce();
 });
 
-test('S35: a gap is not filled if etcd is reverted during the attempt', async () => {
-  const { store, first } = await revertDuringUpload(async () => null);
+test.each([
+  ['during the attempt', undefined],
+  ['once the watch has ended', new CompactedError(31)],
+])('S35: a gap is not filled if etcd is reverted %s', async (_, watchError) => {
+  const { store, first } = await revertDuringUpload(async () => null, watchError);
   const log = await listChangeLog(store.objects, first, { keys: [], signal });
   expect(log.end.revision).toBe(20);
 });

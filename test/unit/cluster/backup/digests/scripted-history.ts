@@ -58,8 +58,8 @@ export class ScriptedHistory {
     this.#changes.emit('write');
   }
 
-  breakWatches() {
-    this.#changes.emit('error', new EtcdError('unavailable', 'The watch was interrupted.'));
+  breakWatches(error = new EtcdError('unavailable', 'The watch was interrupted.')) {
+    this.#changes.emit('error', error);
   }
 
   /** Returns the function that lets the streams continue. */
