@@ -27,8 +27,10 @@ export function installedEtcdEffects(resources: NodeResources<VersionHost>) {
     return null;
   };
   return {
-    reportInstalled: ({ id, version, memberIds }, signal) =>
-      update((all) => withInstalled(all, { id, version }, memberIds), signal),
+    async reportInstalled({ id, version: installed, memberIds }, signal) {
+      const { version: running } = await resources.own.status({ signal, timeoutMs: callTimeoutMs });
+      return update((all) => withInstalled(all, { id, installed, running }, memberIds), signal);
+    },
     async requestInstalled({ version, running }, signal) {
       const request = { version, by: '--etcd-follow-installed', isInstalled: true };
       try {

@@ -6,7 +6,11 @@ import type { InstalledReading } from '../../../machines/installed-etcd/facts.ts
 import type { NodeEvent } from '../../../machines/node/events.ts';
 import type { InstalledFacts } from '../../../machines/rolling-restart/installed-version.ts';
 import { readClusterRequests } from '../../adapters/etcd/e2d-keys/cluster-requests.ts';
-import { readInstalledVersions } from '../../adapters/etcd/e2d-keys/installed-versions.ts';
+import {
+  type InstalledVersions,
+  installedOn,
+  readInstalledVersions,
+} from '../../adapters/etcd/e2d-keys/installed-versions.ts';
 import { abortable$ } from '../../adapters/etcd/probes/repeat-probe.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
 import type { EtcdHost } from '../local-member/host.ts';
@@ -48,28 +52,31 @@ async function readInstalled(
   const version = (await resources.host.installedVersion?.(signal)) ?? null;
   if (version === null) return null;
   const stored = await readInstalledVersions(resources.own, { signal, timeoutMs });
-  const { members, followed, refusal } = stored;
+  const { memberId: id, version: running } = await resources.own.status({ signal, timeoutMs });
+  const { [id]: _, ...others } = stored.members;
+  const members = installedOn(stored, { id, running }) === null ? others : stored.members;
+  const { followed, refusal } = stored;
   const reports = {
     members,
     ...(followed !== undefined && { followed }),
     ...(refusal && { refusal: { ...refusal, message: sanitize(refusal.message) } }),
   };
-  const cluster = readsCluster && (await readCluster(resources, members, signal).catch(() => null));
+  const cluster = readsCluster && (await readCluster(resources, stored, signal).catch(() => null));
   return { version, reports, ...(cluster && { cluster }) };
 }
 
 async function readCluster(
   resources: Resources,
-  installed: InstalledReading['reports']['members'],
+  stored: InstalledVersions,
   signal: AbortSignal,
 ): Promise<InstalledFacts> {
   const { record } = await readClusterRequests(resources.own, { signal, timeoutMs });
   const { members, statuses } = await probeCluster(resources, signal);
   return {
     record: desiredStateIn(record),
-    members: members.map(({ id, learner }) => ({
-      running: learner ? null : (statuses[id]?.version ?? null),
-      installed: installed[id] ?? null,
-    })),
+    members: members.map(({ id, learner }) => {
+      const running = learner ? null : (statuses[id]?.version ?? null);
+      return { running, installed: installedOn(stored, { id, running }) };
+    }),
   };
 }

@@ -10,6 +10,8 @@ const version = z.string().regex(/^\d+\.\d+\.\d+[\w.+-]{0,40}$/);
 const installedSchema = z.looseObject({
   /** The etcd version that is installed on each member's node. */
   members: z.record(z.string(), version),
+  /** What each member ran when it reported. An earlier release changes only `members`. */
+  reports: z.record(z.string(), z.object({ installed: version, running: z.string() })).optional(),
   /** The installed version that the cluster last followed. */
   followed: version.optional(),
   /** Why the cluster cannot change to an installed version. */
@@ -53,18 +55,33 @@ export async function updateInstalledVersions(
 }
 
 /**
+ * Returns a member's installed version, or null if it has not reported one. A member that runs
+ * another version since its report may have a new image, so it must report again.
+ */
+export function installedOn(
+  { members, reports }: InstalledVersions,
+  { id, running }: { readonly id: MemberId; readonly running: string | null },
+): string | null {
+  const [installed = null, report] = [members[id], reports?.[id]];
+  return report?.installed === installed && report.running !== running ? null : installed;
+}
+
+/**
  * Records a member's version, and drops the entries of members that have left. A different version
  * begins a new rollout, so the outcome of the last one is dropped too.
  */
 export function withInstalled(
   current: InstalledVersions,
-  own: { readonly id: MemberId; readonly version: string },
+  { id, installed, running }: Readonly<Record<'id' | 'installed' | 'running', string>>,
   memberIds: readonly MemberId[],
 ): InstalledVersions {
-  if (current.members[own.id] === own.version) return current;
-  const kept = Object.entries(current.members).filter(([id]) => memberIds.includes(id));
+  const kept = <T>(byMember: Readonly<Record<MemberId, T>> = {}) =>
+    Object.fromEntries(Object.entries(byMember).filter(([one]) => memberIds.includes(one)));
   const { followed, refusal, ...rest } = current;
-  const isSameRollout = own.version === (followed ?? refusal?.version);
-  const members = { ...Object.fromEntries(kept), [own.id]: own.version };
-  return { ...(isSameRollout ? current : rest), members };
+  const isSameRollout = [current.members[id], followed ?? refusal?.version].includes(installed);
+  return {
+    ...(isSameRollout ? current : rest),
+    members: { ...kept(current.members), [id]: installed },
+    reports: { ...kept(current.reports), [id]: { installed, running } },
+  };
 }
