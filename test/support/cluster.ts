@@ -1,5 +1,6 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { processesIn } from '../../src/tools/playground/processes.ts';
 import { ClusterTls, type ClusterTlsOptions } from './cluster-tls.ts';
 import { ContinuousWriter } from './continuous-writer.ts';
 import { type HealthyView, healthyView } from './healthy-view.ts';
@@ -218,7 +219,7 @@ export class TestCluster {
     const killAndCheckExited = () => {
       // Kill repeatedly, because an etcd that e2d was just spawning may appear only afterwards.
       this.#destroyNow();
-      return this.nodes.every((node) => node.etcdPids.length === 0);
+      return this.nodes.every(({ dataDir }) => processesIn(dirname(dataDir), 'etcd').length === 0);
     };
     await waitUntil(killAndCheckExited, {
       what: 'every process of the cluster is gone',

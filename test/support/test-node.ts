@@ -7,6 +7,7 @@ import type { StatusReport } from '../../machines/status-report.ts';
 import { controlSocketOf } from '../../src/base/config/paths.ts';
 import { askNode } from '../../src/cli/client/control-client.ts';
 import type { MachineMarker } from '../../src/cluster/disk/machine-marker.ts';
+import { sockets } from '../../src/cluster/restore/offline/scratch-process.ts';
 import {
   argumentsOf,
   isRunning,
@@ -95,7 +96,7 @@ export class TestNode {
 
   /** The etcd processes of this data directory. More than one is a serious bug. */
   get etcdPids(): number[] {
-    return processesIn(this.#options.directory, 'etcd').filter(isServer);
+    return processesIn(this.#options.directory, 'etcd').filter(isMember);
   }
 
   /** The PID of the running etcd. Throws unless there is exactly one. */
@@ -350,10 +351,11 @@ export function childEnvironment(): NodeJS.ProcessEnv {
   return { ...Object.fromEntries(inherited), GOMAXPROCS: '1' };
 }
 
-/** e2d also runs `etcd --version`, for example on the copy that it makes once etcd serves. */
-function isServer(pid: number): boolean {
+/** e2d also runs `etcd --version`, and temporary etcds, for example to verify a backup. */
+function isMember(pid: number): boolean {
   const argv = argumentsOf(pid);
-  return argv.length > 1 && !argv.includes('--version');
+  const isTemporary = argv.includes(`--listen-client-urls=unix://${sockets.client}`);
+  return argv.length > 1 && !argv.includes('--version') && !isTemporary;
 }
 
 function lastLines(text: string, count: number): string {
