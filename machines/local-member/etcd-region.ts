@@ -129,18 +129,18 @@ export const etcdRegion = memberSetup.createStateConfig({
           description: 'etcd answers its probes.',
           tags: ['serving'],
           always: { guard: 'etcdFails', target: 'unhealthy' },
-          on: {
-            'members.unlisted': {
-              guard: { type: 'learnerIsStranded', params: ({ event }) => event },
-              target: '#member.active.etcd.stoppingStrandedLearner',
-              meta: { rule: 'S24' },
-            },
-          },
         },
         unhealthy: {
           description: 'etcd is running, but does not answer its probes.',
           tags: ['danger'],
           always: { guard: 'etcdServes', target: 'healthy' },
+        },
+      },
+      on: {
+        'members.unlisted': {
+          guard: { type: 'learnerIsStranded', params: ({ event }) => event },
+          target: 'stoppingStrandedLearner',
+          meta: { rule: 'S24' },
         },
       },
       always: [
@@ -217,7 +217,10 @@ export const etcdRegion = memberSetup.createStateConfig({
         src: 'stopEtcd',
         input: {
           graceMs: 1_000,
-          ...because('S24', 'no voter confirms the leader of this learner, so it is restarted'),
+          ...because(
+            'S24',
+            'no voter has a leader, so this learner is restarted to allow a recovery',
+          ),
         },
         onDone: { ...decideAgain, actions: ['forgetEtcd', 'send member.ended'] },
         onError: {

@@ -1,10 +1,12 @@
 import { loadingMs } from '../database-time.ts';
 import type { MembersObservation } from '../facts.ts';
 import { otherEndpoints } from '../membership/change-inputs.ts';
+import { committedIndex } from '../quorum.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { MemberContext, MemberUpdate } from './context.ts';
 import { recordFallbackServed } from './fallback.ts';
-import { etcdServes, hasUnconfirmedLeader } from './status.ts';
+import { logFor } from './local-raft-log.ts';
+import { etcdServes, ownStatus } from './status.ts';
 
 /** Any answer counts, because an etcd that rejects a request is alive too. */
 export function etcdAnswers({ probe }: MemberContext): boolean {
@@ -51,15 +53,27 @@ export function learnerIsStuck(
 const strandedLearnerMs = 15_000;
 
 /**
- * A learner holds no elections, so its etcd names a lost leader for as long as it runs. This node
- * would keep reporting quorum, which blocks a recovery (S24, S28). A restart clears the leader.
+ * Tells whether no voter has a leader, and this learner would block a recovery (S24, S28). A learner
+ * holds no elections, so it keeps naming a lost leader and reporting quorum. If its etcd does not
+ * answer, nobody knows how much data it has. A restart clears the leader, and reads the disk.
  */
+export function learnerBlocksRecovery(
+  context: MemberContext,
+  statuses: MembersObservation['statuses'],
+): boolean {
+  if (committedIndex(statuses) !== undefined) return false;
+  const own = ownStatus(context);
+  if (own !== null) return own.learner && own.leaderId !== null;
+  const member = context.observation?.members.find(({ id }) => id === context.identity.memberId);
+  return member?.learner === true && logFor(context).log === undefined;
+}
+
 export function learnerIsStranded(
   context: MemberContext,
   { atMs, statuses }: Pick<MembersObservation, 'statuses'> & { readonly atMs: number },
 ): boolean {
   const isOverdue = atMs - (context.strandedSinceMs ?? atMs) >= strandedLearnerMs;
-  return isOverdue && hasUnconfirmedLeader(context, statuses);
+  return isOverdue && learnerBlocksRecovery(context, statuses);
 }
 
 /** Requests the stop of an etcd that runs but does not serve. */

@@ -8,10 +8,10 @@ import { updateSuspicions } from '../membership/suspicions.ts';
 import { message } from '../messages.ts';
 import type { OwnProbe } from '../probe-facts.ts';
 import type { MemberContext, MemberUpdate } from './context.ts';
+import { learnerBlocksRecovery } from './health.ts';
 import {
   etcdServes,
   foreignClusterCode,
-  hasUnconfirmedLeader,
   isAdmittedLearner,
   observedPause,
   ownLag,
@@ -81,16 +81,17 @@ export function recordProbe(context: MemberContext, rawProbe: OwnProbe): MemberU
  * an occasional slow answer cannot keep a dead member in the list forever.
  */
 export function recordUnlistedMembers(
-  { observation, silentSinceMs, strandedSinceMs, probe }: MemberContext,
+  context: MemberContext,
   seen: {
     readonly atMs: number;
     readonly members?: readonly Member[];
     readonly statuses: MembersObservation['statuses'];
   },
 ): MemberUpdate {
+  const { observation, silentSinceMs, strandedSinceMs } = context;
   const { atMs, members = [], statuses } = seen;
   const known = members.length === 0 ? observation?.members : members;
-  const isStranded = hasUnconfirmedLeader({ probe }, statuses);
+  const isStranded = learnerBlocksRecovery(context, statuses);
   return {
     observation: known === undefined ? null : { members: known, statuses, progress: null },
     observedAtMs: atMs,

@@ -1,5 +1,5 @@
 import type { ClusterView, NodeContext } from '../context.ts';
-import type { Identity, Member, MemberStatus, MembersObservation, Peer } from '../facts.ts';
+import type { Identity, Member, MemberStatus, Peer } from '../facts.ts';
 import { isBoundByRollback } from '../lifecycle/rollback.ts';
 import { isManagingNode } from '../membership/managing-node.ts';
 import type { SeenPause } from '../pause-facts.ts';
@@ -37,15 +37,6 @@ export function quorumIsHeld(context: ClusterView): boolean {
   const status = ownStatus(context);
   if (status?.learner) return status.leaderId !== null;
   return context.probe?.linearizable === 'ok';
-}
-
-/** Tells whether this member is a learner that names a leader while no voter here has one. */
-export function hasUnconfirmedLeader(
-  context: Pick<NodeContext, 'probe'>,
-  statuses: MembersObservation['statuses'],
-): boolean {
-  const own = ownStatus(context);
-  return own?.learner === true && own.leaderId !== null && committedIndex(statuses) === undefined;
 }
 
 export function quorumIsLost(context: ClusterView): boolean {

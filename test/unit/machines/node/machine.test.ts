@@ -667,6 +667,20 @@ describe('standing', () => {
       expect(run.send(observed(9_100, unresponsive(950))).state).toContain('etcd.up.starting');
     });
 
+    test('S24: is restarted once if no voter has a leader, to read how much data it has', () => {
+      const { members } = unresponsive(100);
+      const leaderless = (atMs: number) => ({ ...unlisted(atMs, {}), members });
+      const run = launchedLearner().send(observed(0, unresponsive(100)));
+      run.send(leaderless(1_000)).send(leaderless(15_999));
+      expect(run.state).toContain('etcd.up.starting');
+      run.send(leaderless(16_000));
+      const logEnd = { term: 2, index: 100, revision: 40 };
+      run.host = hostCheck({ data: { kind: 'readable', member: null, logEnd } });
+      run.done('stopEtcd', null, 'stopStrandedLearner').done('launchEtcd', { pid: 8 });
+      run.send(leaderless(17_000)).send(leaderless(18_000)).send(leaderless(60_000));
+      expect(run.state).toContain('etcd.up.starting');
+    });
+
     test('gets more time if it has a large database to load', () => {
       const leader = status('b', { leaderId: 'mb', dbSizeBytes: 100_000_000 });
       const large = { ...unresponsive(950), statuses: { mb: leader } };
