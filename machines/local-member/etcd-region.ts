@@ -217,10 +217,7 @@ export const etcdRegion = memberSetup.createStateConfig({
         src: 'stopEtcd',
         input: {
           graceMs: 1_000,
-          ...because(
-            'S24',
-            'no voter has a leader, so this learner is restarted to allow a recovery',
-          ),
+          ...because('S24', 'no reachable voter has a leader, so this learner is restarted'),
         },
         onDone: { ...decideAgain, actions: ['forgetEtcd', 'send member.ended'] },
         onError: {

@@ -6,7 +6,7 @@ import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { MemberContext, MemberUpdate } from './context.ts';
 import { recordFallbackServed } from './fallback.ts';
 import { logFor } from './local-raft-log.ts';
-import { etcdServes, ownStatus } from './status.ts';
+import { etcdServes, isAdmittedLearner, ownStatus } from './status.ts';
 
 /** Any answer counts, because an etcd that rejects a request is alive too. */
 export function etcdAnswers({ probe }: MemberContext): boolean {
@@ -53,9 +53,9 @@ export function learnerIsStuck(
 const strandedLearnerMs = 15_000;
 
 /**
- * Tells whether no voter has a leader, and this learner would block a recovery (S24, S28). A learner
- * holds no elections, so it keeps naming a lost leader and reporting quorum. If its etcd does not
- * answer, nobody knows how much data it has. A restart clears the leader, and reads the disk.
+ * Tells whether this learner would block a recovery while no reachable voter has a leader (S24,
+ * S28). A learner holds no elections, so it keeps naming a lost leader and reporting quorum. If its
+ * etcd does not answer, the end of its log is unknown until the disk is read. A restart fixes both.
  */
 export function learnerBlocksRecovery(
   context: MemberContext,
@@ -65,7 +65,7 @@ export function learnerBlocksRecovery(
   const own = ownStatus(context);
   if (own !== null) return own.learner && own.leaderId !== null;
   const member = context.observation?.members.find(({ id }) => id === context.identity.memberId);
-  return member?.learner === true && logFor(context).log === undefined;
+  return (member?.learner ?? isAdmittedLearner(context)) && logFor(context).log === undefined;
 }
 
 export function learnerIsStranded(

@@ -147,7 +147,7 @@ export const intendedChanges: readonly IntendedChange[] = [
   {
     id: 'stranded-learner',
     revision: 4,
-    reason: 'A learner that would block a recovery is restarted if no voter has a leader (S24).',
+    reason: 'A learner is restarted if no reachable voter has a leader (S24).',
     undo: (step) =>
       step.before !== null && started(step, 'stopStrandedLearner') !== null
         ? { snapshot: step.before, effects: [] }

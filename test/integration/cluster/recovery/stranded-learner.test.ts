@@ -55,14 +55,12 @@ test.for(Object.entries(stages))(
     );
 
     // If the learner was restarted for being slow to serve, it needs a second restart.
+    const mayBeEmpty = stage === 'while its etcd starts';
     await waitUntil(
       async () =>
-        (await survivor.report()).peers.some(
-          ({ name, log, data, liveness }) =>
-            name === learner.name &&
-            liveness === 'alive' &&
-            (log || data === 'none' || data === 'lost'),
-        ),
+        (await survivor.report()).peers
+          .filter(({ name, liveness }) => name === learner.name && liveness === 'alive')
+          .some(({ log, data }) => log || (mayBeEmpty && data !== 'readable')),
       { what: 'the learner announces how much data it has', withinMs: 30_000, explain },
     );
 

@@ -667,11 +667,12 @@ describe('standing', () => {
       expect(run.send(observed(9_100, unresponsive(950))).state).toContain('etcd.up.starting');
     });
 
-    test('S24: is restarted once if no voter has a leader, to read how much data it has', () => {
-      const { members } = unresponsive(100);
+    test.each([
+      ['with', unresponsive(100).members],
+      ['without', []],
+    ])('S24: is restarted once if no voter has a leader, %s a member list', (_, members) => {
       const leaderless = (atMs: number) => ({ ...unlisted(atMs, {}), members });
-      const run = launchedLearner().send(observed(0, unresponsive(100)));
-      run.send(leaderless(1_000)).send(leaderless(15_999));
+      const run = launchedLearner().send(leaderless(1_000)).send(leaderless(15_999));
       expect(run.state).toContain('etcd.up.starting');
       run.send(leaderless(16_000));
       const logEnd = { term: 2, index: 100, revision: 40 };
