@@ -5,6 +5,7 @@ import type { NodeObservers } from '../../../machines/effects.ts';
 import type { InstalledReading } from '../../../machines/installed-etcd/facts.ts';
 import type { NodeEvent } from '../../../machines/node/events.ts';
 import type { InstalledFacts } from '../../../machines/rolling-restart/installed-version.ts';
+import { lastRequestedSettings } from '../../../machines/rolling-restart/next-settings.ts';
 import { readClusterRequests } from '../../adapters/etcd/e2d-keys/cluster-requests.ts';
 import {
   type InstalledVersions,
@@ -53,6 +54,7 @@ async function readInstalled(
   if (version === null) return null;
   const stored = await readInstalledVersions(resources.own, { signal, timeoutMs });
   const { memberId: id, version: running } = await resources.own.status({ signal, timeoutMs });
+  // Hide this member's outdated report, so that the chart reports again.
   const { [id]: _, ...others } = stored.members;
   const members = installedOn(stored, { id, running }) === null ? others : stored.members;
   const { followed, refusal } = stored;
@@ -72,11 +74,15 @@ async function readCluster(
 ): Promise<InstalledFacts> {
   const { record } = await readClusterRequests(resources.own, { signal, timeoutMs });
   const { members, statuses } = await probeCluster(resources, signal);
+  const desired = desiredStateIn(record);
+  // Members run a requested version whatever they have installed, so it outdates no report.
+  const isRequested = lastRequestedSettings(desired).version !== undefined;
+  const reports = isRequested ? { members: stored.members } : stored;
   return {
-    record: desiredStateIn(record),
+    record: desired,
     members: members.map(({ id, learner }) => {
       const running = learner ? null : (statuses[id]?.version ?? null);
-      return { running, installed: installedOn(stored, { id, running }) };
+      return { running, installed: installedOn(reports, { id, running }) };
     }),
   };
 }

@@ -11,7 +11,9 @@ const installedSchema = z.looseObject({
   /** The etcd version that is installed on each member's node. */
   members: z.record(z.string(), version),
   /** What each member ran when it reported. An earlier release changes only `members`. */
-  reports: z.record(z.string(), z.object({ installed: version, running: z.string() })).optional(),
+  reportedWith: z
+    .record(z.string(), z.object({ installed: version, running: z.string() }))
+    .optional(),
   /** The installed version that the cluster last followed. */
   followed: version.optional(),
   /** Why the cluster cannot change to an installed version. */
@@ -55,15 +57,18 @@ export async function updateInstalledVersions(
 }
 
 /**
- * Returns a member's installed version, or null if it has not reported one. A member that runs
- * another version since its report may have a new image, so it must report again.
+ * Returns a member's installed version, or null if its report is missing or outdated. A member that
+ * has changed to a version that its report does not name may have a new image.
  */
 export function installedOn(
-  { members, reports }: InstalledVersions,
+  { members, reportedWith }: InstalledVersions,
   { id, running }: { readonly id: MemberId; readonly running: string | null },
 ): string | null {
-  const [installed = null, report] = [members[id], reports?.[id]];
-  return report?.installed === installed && report.running !== running ? null : installed;
+  const installed = members[id] ?? null;
+  const report = reportedWith?.[id];
+  // If the two differ, an earlier release wrote `members`, and the running version is unknown.
+  if (report?.installed !== installed) return installed;
+  return running === report.running || running === installed ? installed : null;
 }
 
 /**
@@ -82,6 +87,6 @@ export function withInstalled(
   return {
     ...(isSameRollout ? current : rest),
     members: { ...kept(current.members), [id]: installed },
-    reports: { ...kept(current.reports), [id]: { installed, running } },
+    reportedWith: { ...kept(current.reportedWith), [id]: { installed, running } },
   };
 }

@@ -99,7 +99,7 @@ export class ChangeLog {
     return this.state?.usersChanged === true || this.#session?.log.users.haveChanged === true;
   }
 
-  /** False until a revert of etcd has been ruled out. */
+  /** True while a revert of etcd is ruled out. It can turn false again when the watch ends. */
   get isEtcdHistory(): boolean {
     return this.#session?.follower.followsEtcdHistory === true;
   }

@@ -7,7 +7,8 @@ import {
 const report = { id: 'a', installed: '3.6.14', running: '3.6.13' };
 const reported = withInstalled({ members: {} }, report, ['a']);
 
-test('S23: a report counts only while its member runs the same version', () => {
+test('S23: a report counts only while its member runs a version that it names', () => {
+  expect(installedOn(reported, { id: 'a', running: '3.6.14' })).toBe('3.6.14');
   expect(installedOn(reported, { id: 'a', running: '3.6.13' })).toBe('3.6.14');
   expect(installedOn(reported, { id: 'a', running: '3.6.15' })).toBeNull();
   expect(installedOn(reported, { id: 'b', running: '3.6.13' })).toBeNull();
@@ -24,6 +25,6 @@ test('only a new installed version drops the outcome of the last rollout', () =>
   expect(withInstalled(followed, { ...report, running: '3.6.14' }, ['a']).followed).toBe('3.6.13');
   expect(withInstalled(followed, { ...report, id: 'b', installed: '3.6.15' }, ['b'])).toEqual({
     members: { b: '3.6.15' },
-    reports: { b: { installed: '3.6.15', running: '3.6.13' } },
+    reportedWith: { b: { installed: '3.6.15', running: '3.6.13' } },
   });
 });
