@@ -1,6 +1,5 @@
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { TestCluster } from './cluster.ts';
 import { s3TestStore } from './shelf.ts';
 
 const built = resolve(import.meta.dirname, '../../dist/src/cli');
@@ -21,6 +20,8 @@ export default async function prepareCodeCache(): Promise<void> {
   // Several projects of one run list this setup.
   if (runtime === undefined || process.env['TEST_CODE_CACHE_READY'] !== undefined) return;
   process.env['TEST_CODE_CACHE_READY'] = '1';
+  // Its certificates depend on the etcd version, which is unknown when Vitest loads this file.
+  const { TestCluster } = await import('./cluster.ts');
   const { server, shelf } = await s3TestStore();
   const cluster = new TestCluster({ size: 3, tls: {}, flags: shelf.flags });
   try {
