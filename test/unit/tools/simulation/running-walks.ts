@@ -31,7 +31,7 @@ const memberWalks = {
       .send({ type: 'cluster.surveyed', atMs: 0, answer: { kind: 'silent' } })
       .send(noQuorum)
       .send({ type: 'cluster.surveyed', atMs: 0, answer: { kind: 'silent' } })
-      .send({ type: 'members.unlisted', atMs: 0, fault: unavailableError })
+      .send({ type: 'members.unlisted', atMs: 0, fault: unavailableError, statuses: {} })
       .send({ type: 'loop.delayed', atMs: 0, delayMs: 1_000 }),
   'etcd starts after its cluster was replaced': () => {
     const parent = { lineage: 'l1', snapshotId: 's1', revision: 7, replaces: 'l1' };
