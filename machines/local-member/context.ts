@@ -7,7 +7,7 @@ interface Private {
   readonly steadySinceMs: number | null;
   /** Since when this learner's log has been caught up while its etcd does not serve. */
   readonly muteSinceMs: number | null;
-  /** Since when this learner has been in the way of a recovery. See `learnerBlocksRecovery`. */
+  /** Since when `learnerBlocksRecovery` has been true, or null if it is false. */
   readonly strandedSinceMs: number | null;
   /** Since when the cluster has served without the node that proposed our pending rollback. */
   readonly orphanedSinceMs: number | null;
