@@ -23,7 +23,7 @@ export const secondReleaseCommit = '3c31f5e0';
 export const firstChartReleaseCommit = 'd58f1403';
 
 /** The release that a rollback returns to. */
-export const latestReleaseCommit = 'b13c2c379';
+export const latestReleaseCommit = 'def9c09b5';
 
 export function hasCommit(commit: string): boolean {
   return spawnSync('git', ['cat-file', '-e', commit], { cwd: project }).status === 0;

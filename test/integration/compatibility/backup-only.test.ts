@@ -11,7 +11,12 @@ import { LoopbackBlock } from '../../support/loopback.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { childEnvironment, testedE2d } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
-import { readFixture, releasesSince030, unpack } from '../../unit/compatibility/releases.ts';
+import {
+  readFixture,
+  releasesSince030,
+  releasesSince050,
+  unpack,
+} from '../../unit/compatibility/releases.ts';
 import { deadlineMs, runProgram } from './clients.ts';
 
 let directory: string;
@@ -25,11 +30,12 @@ async function snapshot(...args: string[]) {
 }
 
 async function expectRestored(flags: string[], keys: { key: string; value: string }[]) {
-  await snapshot('get', ...flags, '--output', 'restored.db');
+  const result = await snapshot('get', ...flags, '--output', 'restored.db');
   const markOf = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');
   expect(await readKeysAt(join(directory, 'restored.db'), { revision: Infinity, markOf })).toEqual(
     new Map(keys.map(({ key, value }) => [key, value])),
   );
+  return result;
 }
 
 describe.each(releasesSince030)('e2d backup of %s', (release) => {
@@ -71,8 +77,11 @@ describe.each(releasesSince030)('e2d backup of %s', (release) => {
     expect(await snapshot('diff', `${fromRevision}`, `${toRevision}`)).toEqual(withId);
   });
 
-  for (const { name, time, keys } of recorded.points) {
-    test(`a point in time is found in ${name}`, () => expectRestored(['--to-time', time], keys));
+  for (const { name, time, revision, keys } of recorded.points) {
+    test(`a point in time is found in ${name}`, async () => {
+      const { verifiedRevision } = await expectRestored(['--to-time', time], keys);
+      expect(verifiedRevision).toBe(releasesSince050.includes(release) ? revision : null);
+    });
   }
 
   test('S26: e2d backup continues the lineage that the release handed over', async () => {

@@ -6,21 +6,40 @@ import {
   type ChartValues,
   chartDirectory,
   hasHelm,
+  type RenderedObject,
   renderChart,
 } from '../../support/kubernetes/helm.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { readFixture, releasesSince030, unpack } from '../../unit/compatibility/releases.ts';
+import {
+  readFixture,
+  releasesSince030,
+  releasesSince050,
+  unpack,
+} from '../../unit/compatibility/releases.ts';
 
 const directory = temporaryDirectory('released-chart');
 
-const charts = releasesSince030.map((commit) => ({
-  commit,
-  released: join(unpack(commit, 'chart', join(directory, commit)), 'e2d'),
-}));
+const kinds = [
+  { chartName: 'e2d', fixture: 'chart', commits: releasesSince030, render: renderCluster },
+  {
+    chartName: 'e2d-backup',
+    fixture: 'backup-chart',
+    commits: releasesSince050,
+    render: renderBackup,
+  },
+] as const;
+const charts = kinds.flatMap(({ commits, ...kind }) =>
+  commits.map((commit) => ({
+    ...kind,
+    commit,
+    released: join(unpack(commit, kind.fixture, join(directory, commit)), kind.chartName),
+    current: join(chartDirectory, '..', kind.chartName),
+  })),
+);
 const installations = charts.flatMap((chart) => {
   const recorded: { name: string; release: string; values: ChartValues }[] = readFixture(
     chart.commit,
-    'chart-values.json',
+    `${chart.fixture}-values.json`,
   );
   return recorded.map((installation) => ({ ...chart, ...installation }));
 });
@@ -60,9 +79,9 @@ const schemaOf = (chart: string): Schema =>
   JSON.parse(readFileSync(join(chart, 'values.schema.json'), 'utf8'));
 
 test.each(charts)(
-  'the chart accepts every value of $commit, with the same type',
-  ({ released }) => {
-    expect(brokenValues(schemaOf(released), schemaOf(chartDirectory))).toEqual([]);
+  'the chart $chartName accepts every value of $commit, with the same type',
+  ({ released, current }) => {
+    expect(brokenValues(schemaOf(released), schemaOf(current))).toEqual([]);
   },
 );
 
@@ -81,10 +100,20 @@ test.each<[Schema, Schema, string[]]>([
 const layoutVariable =
   /^(STATE_DIRECTORY|E2D_(NAME|HOST|CONFIG|(DATA|STATE|WAL)_DIR|GOSSIP_LABEL|PEER_DISCOVERY))$/;
 
-function render(chart: string, release: string, values: ChartValues) {
+function specOf(objects: readonly RenderedObject[], kind: string) {
+  return parse(objects.find(({ manifest }) => manifest.kind === kind)!.yaml).spec;
+}
+
+/** An upgrade may add objects, and may use a value in more places. */
+function usesOf(objects: readonly RenderedObject[]): string[] {
+  return objects.flatMap(({ manifest, yaml }) => [
+    `${manifest.kind} ${manifest.metadata.name}`,
+    ...(yaml.match(/mark-[a-z-]+/g) ?? []),
+  ]);
+}
+
+function renderCluster(chart: string, release: string, values: ChartValues) {
   const objects = renderChart(values, { chart, release });
-  const specOf = (kind: string) =>
-    objects.filter(({ manifest }) => manifest.kind === kind).map(({ yaml }) => parse(yaml).spec);
   // Kubernetes refuses a change to any other field, except `ordinals`, which would rename the pods.
   const {
     replicas,
@@ -94,16 +123,11 @@ function render(chart: string, release: string, values: ChartValues) {
     revisionHistoryLimit: _revisionHistoryLimit,
     persistentVolumeClaimRetentionPolicy: _retention,
     ...immutable
-  } = specOf('StatefulSet')[0];
+  } = specOf(objects, 'StatefulSet');
   const { env, volumeMounts } = template.spec.containers[0];
   const claims = immutable.volumeClaimTemplates.map(({ metadata }) => metadata.name);
-  const marks = objects.flatMap(({ yaml }) => yaml.match(/mark-[a-z-]+/g) ?? []);
   return {
-    /** An upgrade may add objects, and may use a value in more places. */
-    uses: [
-      ...objects.map(({ manifest }) => `${manifest.kind} ${manifest.metadata.name}`),
-      ...marks,
-    ],
+    uses: usesOf(objects),
     fixed: {
       replicas,
       immutable,
@@ -115,24 +139,43 @@ function render(chart: string, release: string, values: ChartValues) {
   };
 }
 
-describe.skipIf(!hasHelm).each(installations)('$commit with $name', (installation) => {
-  const { released, release, values } = installation;
+function renderBackup(chart: string, release: string, values: ChartValues) {
+  const objects = renderChart(values, { chart, release });
+  const { selector, replicas, strategy, template } = specOf(objects, 'Deployment');
+  const { containers, volumes, hostNetwork } = template.spec;
+  return {
+    uses: [
+      ...usesOf(objects),
+      // These say which etcd is backed up, where to, and with which key.
+      ...containers[0].env.map(({ name, value }) => `${name}=${value}`),
+      ...volumes.flatMap(({ hostPath }) => hostPath?.path ?? []),
+    ],
+    // The selector is immutable. The lineage continues only if the old pod stops first.
+    fixed: { selector, replicas, strategy, hostNetwork },
+  };
+}
 
-  function expectUpgrade(chart: string): void {
-    const [was, is] = [render(released, release, values), render(chart, release, values)];
-    expect(is.fixed).toEqual(was.fixed);
-    expect(was.uses.filter((use) => !is.uses.includes(use))).toEqual([]);
-  }
+describe.skipIf(!hasHelm).each(installations)(
+  '$chartName of $commit with $name',
+  (installation) => {
+    const { released, current, render, release, values } = installation;
 
-  test('keeps its objects, values, volumes and immutable fields in an upgrade', () => {
-    expectUpgrade(chartDirectory);
-  });
+    function expectUpgrade(chart: string): void {
+      const [was, is] = [render(released, release, values), render(chart, release, values)];
+      expect(is.fixed).toEqual(was.fixed);
+      expect(was.uses.filter((use) => !is.uses.includes(use))).toEqual([]);
+    }
 
-  // With this flag, Helm ignores the defaults of the new chart, so a new value is undefined.
-  test('keeps them in an upgrade with --reuse-values', () => {
-    const chart = mkdtempSync(join(directory, 'reused-'));
-    cpSync(chartDirectory, chart, { recursive: true });
-    cpSync(join(released, 'values.yaml'), join(chart, 'values.yaml'));
-    expectUpgrade(chart);
-  });
-});
+    test('keeps its objects, values, volumes and immutable fields in an upgrade', () => {
+      expectUpgrade(current);
+    });
+
+    // With this flag, Helm ignores the defaults of the new chart, so a new value is undefined.
+    test('keeps them in an upgrade with --reuse-values', () => {
+      const chart = mkdtempSync(join(directory, 'reused-'));
+      cpSync(current, chart, { recursive: true });
+      cpSync(join(released, 'values.yaml'), join(chart, 'values.yaml'));
+      expectUpgrade(chart);
+    });
+  },
+);

@@ -10,6 +10,7 @@ import {
   readFixture,
   releases,
   releasesSince030,
+  releasesSince050,
   unpack,
 } from '../../unit/compatibility/releases.ts';
 import { deadlineMs, requestLocalNode, runProgram } from './clients.ts';
@@ -136,6 +137,8 @@ test('S26: a time that a release recorded no state for is refused, with the near
 
 describe.each(releases)('the backup store of %s', (release) => {
   const { node, latestKeys, snapshots, points, listed } = readFixture(release, 'contents.json');
+  const hasDigests = releasesSince050.includes(release);
+  const label = hasDigests ? 'verified' : 'unverified';
 
   test('lists the same snapshots, and verifies each of them', async () => {
     const machine = machineForTest(release);
@@ -146,19 +149,20 @@ describe.each(releases)('the backup store of %s', (release) => {
     expect(verified.sort()).toEqual(listed.entries.map(({ id }) => id).sort());
   });
 
-  test('passes a restore test, labelled unverified', async () => {
+  test(`passes a restore test, labelled ${label}`, async () => {
     const machine = machineForTest(release);
-    const { id } = snapshots[1];
+    const { id, revision } = snapshots[1];
     const { verdicts } = await machine.json('snapshot', 'verify', id, '--restore');
-    expect(verdicts).toMatchObject([{ id, sound: true, verifiedRevision: null }]);
+    const verifiedRevision = hasDigests ? revision : null;
+    expect(verdicts).toMatchObject([{ id, sound: true, verifiedRevision }]);
   });
 
   const restores = [
-    ...snapshots.map(({ name, id, keys }) => {
+    ...snapshots.map(({ name, id, revision, keys }) => {
       const flags = name.includes('CA key') ? ['--ca-key', 'ca.key'] : keyFlags;
-      return { name: `the snapshot "${name}"`, args: [id, ...flags], keys };
+      return { name: `the snapshot "${name}"`, args: [id, ...flags], revision, keys };
     }),
-    ...points.map(({ name, time, lineage, keys }) => ({
+    ...points.map(({ name, time, lineage, revision, keys }) => ({
       name: `a point in time from ${name}`,
       args: [
         ...(time === uncovered.time ? uncovered.nearest : ['--to-time', time]),
@@ -166,15 +170,18 @@ describe.each(releases)('the backup store of %s', (release) => {
         lineage,
         ...keyFlags,
       ],
+      revision,
       keys,
     })),
   ];
-  for (const { name, args, keys } of restores) {
-    test(`restores ${name}`, async () => {
+  for (const { name, args, revision, keys } of restores) {
+    test(`restores ${name}, labelled ${label}`, async () => {
       const machine = machineForTest(release);
       const { host } = machine.node;
       const member = ['--name', 'n1', '--host', host, '--peer-addr', `${host}:2380`];
-      await machine.e2d('snapshot', 'restore', ...args, ...member, '--data-dir', 'data', '--yes');
+      const target = [...member, '--data-dir', 'data', '--yes'];
+      const receipt = await machine.json('snapshot', 'restore', ...args, ...target);
+      expect(receipt.verifiedRevision).toBe(hasDigests ? revision : null);
       await machine.start();
       expect(await machine.keys()).toEqual(keys);
     });
@@ -194,7 +201,7 @@ describe.each(releases)('the backup store of %s', (release) => {
   });
 });
 
-test.each(['b13c2c379', 'd58f1403', '1e7bd644', '3c31f5e0'])(
+test.each(['def9c09b5', 'b13c2c379', 'd58f1403', '1e7bd644', '3c31f5e0'])(
   'the control files of %s keep their content',
   async (release) => {
     const machine = machineForTest(release);

@@ -36,7 +36,7 @@ async function comparedEntries(path: string): Promise<number[]> {
   return JSON.parse(out).runs.map(({ entries }: { entries: number }) => entries);
 }
 
-const withFormat2 = ['b13c2c379', 'd58f1403', '1e7bd644'];
+const withFormat2 = ['def9c09b5', 'b13c2c379', 'd58f1403', '1e7bd644'];
 
 test.each(withFormat2)('the event logs of %s are compared to the end', async (release) => {
   const { eventLogs } = readFixture(release, 'contents.json');

@@ -5,6 +5,29 @@ import { fixturePath, fixturesDirectory, releases } from './releases.ts';
 
 /** Never update these sums. If a compatibility test fails, change e2d and not the fixture. */
 const sha256 = {
+  def9c09b5: {
+    'backup-chart-values.json': 'd4589de989b5f22f4642c161ae7cd6c5b688d994f080ae44009556e09fd407a5',
+    'backup-chart.tar.gz': 'e122e0e0335e38a7b627bd03032dd99b906b9aa5aff6e1802f1e1e908eb1af8a',
+    'backup-only.json': 'd7a4ec33652b01ae0191cef325f6fbf2d5f52313f3fc3e6600165ca8cf70892e',
+    'backup-only.tar.gz': '8a5434b755bc3513849aaa89d875d1b33259be098507dcacdd8222d03bb22b51',
+    'bundle.gz': 'a7fca8bd21738822678b750b973b764368c0a900ac612fd2cdb00eacc674c1c3',
+    'chart-values.json': '909edc74a23534cce195b2256a972c3b07c6ce9943ade7d5f84ca79867a2cc7a',
+    'chart.tar.gz': '64927d89bd11233a62328f8cc12cd52cd7675177b6b24dc149401cfac28f0d0c',
+    'commands.json': '082f5440cb6712d62c74e45e221c413ddb6276d73eb5c5b2e166390e6ef8c965',
+    'contents.json': '5f65e43db3e47209c2c4e1546a1f7ed9ec572e3fb32417e0ece6856016806a51',
+    'e2d.yaml': '528060d6d9a59b5725cf2ce1f5658ceb2b5d86c5018133d90610bb9c49c5cd96',
+    'names.json': '6be51a72eb4171434518df14d1cf068e4017e8a72646e1a1736b061f42497c00',
+    'node.tar.gz': '2012aeede15ecb4eb4a842bac2eb55c5a113f1c8cc7d0a202d11485b2b07b881',
+    'recovery.json': '6380a8f73965d0641e4e8d9474cd18e23fbae095749bfdb8d1efcb4d8e287e96',
+    'recovery.tar.gz': 'd35ac90ded12e523e5ce4b2753363962fff690ec0ba7c8f527e5630267106324',
+    'responses.json': 'c4a2444f8458e82b3615cc7546414b78bc5be2abcc278e7075c9f4d79bd0f6ff',
+    'shared-store.json': '18ee48baf4b8db4984a7205fdfb8e3135cf8c41f237e075b65723766a8873cbe',
+    'shared-store.tar.gz': 'a10315bbda24575c1a8909ef6e34cfcc22f975962792ef761db7504fde7d56b7',
+    'store.tar.gz': '4c3d328829b4e8f0a75b0487da38337d54d5705c75da5b1bce7717d950ce1425',
+    'types.json': 'a3f40b9d8f9c681ac75c2cabf62108bb5be4d9084685a0f910bcc2180c0abd0b',
+    'verification.json': 'cce21f43e1a6271d679f2b222a6d152e579da0b5db8c57352d5319286d66b070',
+    'verification.tar.gz': '381985a6aa2b4f765ecf234b9492aa70d3c2462721f2fdacbcac8dbbc3b6e4bc',
+  },
   b13c2c379: {
     'backup-only.json': '81231e59d53422c4ed867f0eeef0351a88ffdf33f4f9639b4471370ab2a9352a',
     'backup-only.tar.gz': '245f3eb5a7e788c80b40669c87962e4d719dc208371bb3dd89db44f48e6dcc2c',

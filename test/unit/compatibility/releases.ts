@@ -3,10 +3,23 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 /** The released commits, newest first. */
-export const releases = ['b13c2c379', 'd58f1403', '1e7bd644', '3c31f5e0', 'e8a18a6'] as const;
+export const releases = [
+  'def9c09b5',
+  'b13c2c379',
+  'd58f1403',
+  '1e7bd644',
+  '3c31f5e0',
+  'e8a18a6',
+] as const;
 
 /** These have `e2d backup` and the Helm chart. */
 export const releasesSince030 = releases.slice(0, releases.indexOf('1e7bd644'));
+
+/** These have alive records, resume points and stored etcd checksums. */
+export const releasesSince040 = releases.slice(0, releases.indexOf('d58f1403'));
+
+/** These have digests, verification records, recovery claims and the chart for `e2d backup`. */
+export const releasesSince050 = releases.slice(0, releases.indexOf('b13c2c379'));
 
 export const fixturesDirectory = resolve(import.meta.dirname, '../../fixtures/releases');
 
@@ -18,10 +31,20 @@ export function readFixture(release: string, name: string) {
   return JSON.parse(readFileSync(fixturePath(release, name), 'utf8'));
 }
 
+type Archive =
+  | 'node'
+  | 'store'
+  | 'backup-only'
+  | 'chart'
+  | 'backup-chart'
+  | 'shared-store'
+  | 'verification'
+  | 'recovery';
+
 /** Unpacks `NAME.tar.gz` into the directory, so that a test never changes the fixture itself. */
 export function unpack(
   release: string,
-  name: 'node' | 'store' | 'backup-only' | 'chart' | 'shared-store',
+  name: Archive,
   directory: string,
   { exclude }: { exclude?: string } = {},
 ): string {
