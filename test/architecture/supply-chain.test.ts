@@ -82,7 +82,9 @@ describe('all packages', () => {
   test('in package.json are pinned to the version in the lockfile', () => {
     const { optionalDependencies, devDependencies } = readPackageMetadata();
     const locked = new Map(lockedPackages().map(({ path, version }) => [path, version]));
-    for (const [name, version] of Object.entries({ ...optionalDependencies, ...devDependencies })) {
+    for (const [name, wanted] of Object.entries({ ...optionalDependencies, ...devDependencies })) {
+      // An alias names its package before the version.
+      const version = wanted.replace(/^npm:[a-z-]+@/, '');
       expect(version, name).toMatch(/^\d+\.\d+\.\d+$/);
       expect(version, name).toBe(locked.get(`node_modules/${name}`));
     }
