@@ -21,5 +21,6 @@ esac
 unset npm_config_global npm_config_location npm_config_prefix npm_config_dry_run
 npm run --silent setup
 node build.js
-tsc --project src/e2db --noCheck
+# Two packages provide "tsc". The declarations come from TypeScript 5, which most applications use.
+node node_modules/typescript/bin/tsc --project src/e2db --noCheck
 tsx src/packaging/write-licences.ts

@@ -114,7 +114,7 @@ describe('the tarball from npm pack', { timeout }, () => {
     expect(existsSync(join(small, 'node_modules/e2db/LICENSE'))).toBe(true);
 
     const flags = ['--strict', '--module', 'nodenext', '--target', 'es2022', '--types', 'node'];
-    const tsc = join(projectRoot, 'node_modules/.bin/tsc');
+    const tsc = join(projectRoot, 'node_modules/typescript/bin/tsc');
     const sources = [full, small].map((app) => join(app, 'app.ts'));
     const compiled = spawnSync(tsc, [...flags, '--skipDefaultLibCheck', ...sources], {
       cwd: full,
