@@ -1,7 +1,6 @@
-import { dirname } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { build, type Plugin } from 'rolldown';
 import { projectDirectory, readProjectFile } from '../architecture/project-files.ts';
+import { originalLocations } from '../runner/compiled-source.ts';
 import { cutsOf, type Guard, mutate } from './guard.ts';
 
 const entry = `${projectDirectory}test/guards/virtual-entry.js`;
@@ -51,18 +50,6 @@ function entrySource(test: string, mutatedFiles: readonly string[]): string {
 }
 
 const chartKey = /\b(guards?|actions|entry|exit|target|on):/;
-
-/** Modules find fixtures relative to their own location. */
-const originalLocations: Plugin = {
-  name: 'original-locations',
-  transform: {
-    filter: { code: 'import.meta.' },
-    handler: (source, id) =>
-      source
-        .replaceAll('import.meta.url', JSON.stringify(pathToFileURL(id)))
-        .replaceAll('import.meta.dirname', JSON.stringify(dirname(id))),
-  },
-};
 
 /** A property test must give the same result in every run. */
 const fixedRandomInputs: Plugin = {

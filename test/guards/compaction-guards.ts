@@ -1,7 +1,7 @@
 import type { Guard } from './guard.ts';
 
 const caughtBy = (test: string) => ({
-  file: 'test/unit/cluster/backup/change-log/segments/compaction.test.ts',
+  file: 'test/unit/cluster/backup/change-log/segments/compaction.heavy.test.ts',
   test,
 });
 const conflictTest = caughtBy('S1: is still refused if two nodes stored conflicting changes');

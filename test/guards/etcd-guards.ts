@@ -22,7 +22,7 @@ const inData = (test: string) => ({
   test,
 });
 const inTwoDisks = (test: string) => ({
-  file: 'test/unit/adapters/etcd/data-dir/two-disks.test.ts',
+  file: 'test/unit/adapters/etcd/data-dir/two-disks.mocks.test.ts',
   test,
 });
 const inIdentity = (test: string) => ({
@@ -215,7 +215,7 @@ export const etcdGuards: readonly Guard[] = [
     find: ' || scope !== (await identifySelf())?.scope',
     without: '',
     caughtBy: {
-      file: 'test/unit/adapters/etcd/process/node-processes.test.ts',
+      file: 'test/unit/adapters/etcd/process/node-processes.mocks.test.ts',
       test: 'a node at another peer URL has no proof that the holder has exited',
     },
   },

@@ -179,7 +179,7 @@ export const peerGuards: readonly Guard[] = [
     find: "const problem = 'plan' in step ? planProblem(step.plan, facts) : null;",
     without: 'const problem = null;',
     caughtBy: {
-      file: 'test/unit/machines/lifecycle/plan.test.ts',
+      file: 'test/unit/machines/lifecycle/plan.heavy.test.ts',
       test: 'S7: is not acknowledged if two members have identical node ids',
     },
   },

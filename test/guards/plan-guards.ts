@@ -1,7 +1,10 @@
 import type { Guard } from './guard.ts';
 
 const file = 'machines/lifecycle/plan.ts';
-const caughtBy = (test: string) => ({ file: 'test/unit/machines/lifecycle/plan.test.ts', test });
+const caughtBy = (test: string) => ({
+  file: 'test/unit/machines/lifecycle/plan.heavy.test.ts',
+  test,
+});
 
 /** The two phases of a bootstrap plan. */
 export const planGuards: readonly Guard[] = [

@@ -47,7 +47,7 @@ export const restoreFromGuards: readonly Guard[] = [
     find: 'new Catalogue(asSource(store))',
     without: 'new Catalogue(store)',
     caughtBy: {
-      file: 'test/unit/cluster/restore/copy-source.test.ts',
+      file: 'test/unit/cluster/restore/copy-source.heavy.test.ts',
       test: 'S33: nothing can be written to the source',
     },
   },

@@ -10,7 +10,7 @@ const inDecide = (test: string) => ({
   test,
 });
 const inPlan = (test: string) => ({
-  file: 'test/unit/machines/lifecycle/plan-restore.test.ts',
+  file: 'test/unit/machines/lifecycle/plan-restore.heavy.test.ts',
   test,
 });
 const inChart = (test: string) => ({
@@ -323,7 +323,7 @@ export const restoreGuards: readonly Guard[] = [
     find: ' && rival === undefined',
     without: '',
     caughtBy: {
-      file: 'test/unit/machines/backup/planner/wrong-clock.test.ts',
+      file: 'test/unit/machines/backup/planner/wrong-clock.heavy.test.ts',
       test: 'makes the repeated times ambiguous',
     },
   },
@@ -336,7 +336,7 @@ export const restoreGuards: readonly Guard[] = [
     find: 'times.some(isStep) ? [] : times',
     without: 'times',
     caughtBy: {
-      file: 'test/unit/machines/backup/planner/wrong-clock.test.ts',
+      file: 'test/unit/machines/backup/planner/wrong-clock.heavy.test.ts',
       test: 'inside one segment',
     },
   },
@@ -682,7 +682,7 @@ export const restoreGuards: readonly Guard[] = [
     find: 'if (maxStallMs === undefined) return',
     without: 'return',
     caughtBy: {
-      file: 'test/unit/cluster/backup/snapshots/snapshot-taker.test.ts',
+      file: 'test/unit/cluster/backup/snapshots/snapshot-taker.mocks.test.ts',
       test: 'S19: a silent backup store gets no extra time',
     },
   },

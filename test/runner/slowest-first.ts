@@ -39,9 +39,6 @@ const slowest = [
   'lifecycle/five-paths',
 ];
 
-export const isSlowest = (path: string) =>
-  slowest.some((name) => path.endsWith(`/${name}.test.ts`));
-
 export default class SlowestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const rank = ({ moduleId }: TestSpecification) => {
