@@ -3,13 +3,14 @@ import { once } from 'node:events';
 import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import type { InspectReport } from '../../../machines/inspect-report.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { renderBackupMeta } from '../../../src/cluster/backup/listing/backup-meta.ts';
 import type { RestoreReceipt } from '../../../src/cluster/restore/receipt.ts';
 import { type ControlServer, serveControl } from '../../../src/node/admin-api/control-server.ts';
 import type { ControlParameters } from '../../../src/node/admin-api/requests.ts';
+import { callE2d as e2d } from '../../support/call-e2d.ts';
 import { suspectingRun } from '../../support/inspect-example.ts';
 import { minimalEnvironment } from '../../support/isolation.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -18,14 +19,19 @@ import { degraded, surveying } from '../../unit/cli/status-example.ts';
 
 const main = fileURLToPath(new URL('../../../dist/src/cli/main.js', import.meta.url));
 const running = 'active.running.(etcd.up.healthy quorum.held standing.voting)';
+const originalDirectory = process.cwd();
 let directory = '';
 let node: ScriptedNode;
 
 beforeEach(async () => {
   directory = temporaryDirectory('restore');
   node = await ScriptedNode.start(join(directory, 'data', 'e2d'));
+  // The commands find the node in the default data directory, and need no etcd binary.
+  process.chdir(directory);
+  vi.stubEnv('E2D_ETCD_BIN_DIR', undefined);
 });
 afterEach(async () => {
+  process.chdir(originalDirectory);
   await node.close();
 });
 
@@ -117,7 +123,8 @@ const restored: Partial<InspectReport> = {
   quorum: { state: 'held', sinceMs: 1, witnesses: [] },
 };
 
-async function e2d(...args: readonly string[]) {
+/** Runs the built program, which also shows that the command leaves nothing that delays its exit. */
+async function spawnE2d(...args: readonly string[]) {
   const child = spawn(process.execPath, [main, ...args], {
     cwd: directory,
     env: minimalEnvironment(directory),
@@ -148,7 +155,7 @@ async function createStore(): Promise<string> {
 describe('e2d restore', () => {
   test('cancels a restore that a dead coordinator left unfinished', async () => {
     node.status = { ...degraded, cluster: { ...degraded.cluster, lineage: 'l-1' } };
-    const { exit, out } = await e2d('restore', '--call-off', '--yes', '--lineage', 'l-1');
+    const { exit, out } = await spawnE2d('restore', '--call-off', '--yes', '--lineage', 'l-1');
     expect({ exit, out }).toMatchObject({
       exit: 0,
       out: expect.stringContaining('to cancel the restore plan'),
@@ -183,7 +190,7 @@ describe('e2d restore', () => {
       { node: { ...degraded.node, state: 'active.restoringFromSnapshot.staging' } },
       restored,
     ];
-    const result = await e2d('restore', '2026-11-21T07', '--yes', '--lineage=l-1', url);
+    const result = await spawnE2d('restore', '2026-11-21T07', '--yes', '--lineage=l-1', url);
     expect(result).toMatchObject({ exit: 0 });
     expect(node.orders).toEqual([{ kind: 'goBack', snapshotId: record.id, lineage: 'l-1' }]);
     expect(node.leftBehind).toEqual({ from: 4651, to: 4752 });
@@ -293,7 +300,13 @@ describe('e2d restore', () => {
       { recent: [{ ...failing, to }] },
       { node: { ...degraded.node, state: running, path: 'restart-existing' } },
     ];
-    const result = await e2d('restore', 'latest', '--yes', '--lineage=l-1', await createStore());
+    const result = await spawnE2d(
+      'restore',
+      'latest',
+      '--yes',
+      '--lineage=l-1',
+      await createStore(),
+    );
     expect(result.exit).toBe(1);
     expect(result.err).toContain('The restore failed: the store is');
   });
@@ -346,7 +359,7 @@ describe('e2d recover', () => {
 
   test('S1: refuses --yes without a source while a survivor with data is unreachable', async () => {
     node.status = quorumLostStatus(null, 'readable');
-    const result = await e2d('recover', '--yes', '--lineage=l-1', await createStore());
+    const result = await spawnE2d('recover', '--yes', '--lineage=l-1', await createStore());
     expect(result.exit).toBe(1);
     expect(result.out).toContain('Recommended: none. The latest revision on m1 and m2 is unknown.');
     expect(result.err).toContain('may be newer than every known source');
@@ -356,7 +369,7 @@ describe('e2d recover', () => {
   test('rebuilds from the backup store if no survivor has data', async () => {
     node.status = quorumLostStatus();
     node.after = [restored];
-    const result = await e2d('recover', '--yes', '--lineage=l-1', await createStore());
+    const result = await spawnE2d('recover', '--yes', '--lineage=l-1', await createStore());
     expect(result).toMatchObject({ exit: 0 });
     const order = { kind: 'rebuild', snapshotId: record.id, lineage: 'l-1', ownRevision: 0 };
     expect(node.orders).toEqual([order]);
@@ -430,7 +443,7 @@ describe.each(['restore', 'recover'])('S27: the preflight of e2d %s', (command) 
 
 describe('e2d endpoints', () => {
   test('prints the serving members as a list, as a variable or as JSON', async () => {
-    expect(await e2d('endpoints')).toEqual({
+    expect(await spawnE2d('endpoints')).toEqual({
       exit: 0,
       err: '',
       out: 'http://m1:2379,http://m2:2379\n',
@@ -453,7 +466,7 @@ describe('e2d metrics', () => {
     const printed = await e2d('metrics');
     expect(printed).toMatchObject({ exit: 0, err: '' });
     expect(printed.out).toContain('\ne2d_up 1\n');
-    expect(await e2d('metrics', '--output=e2d.prom')).toMatchObject({ exit: 0, out: '' });
+    expect(await spawnE2d('metrics', '--output=e2d.prom')).toMatchObject({ exit: 0, out: '' });
     const path = join(directory, 'e2d.prom');
     expect(await readFile(path, 'utf8')).toMatch(/^e2d_snapshot_last_revision{.*} 4700$/m);
     expect((await stat(path)).mode & 0o777).toBe(0o644);
