@@ -1,9 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdir, readdir, readFile, rename, stat } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import type { TestNode } from '../../support/test-node.ts';
@@ -12,20 +12,20 @@ let cluster: TestCluster;
 /** The flags that select the backup store. */
 let storeFlags: readonly string[];
 
-async function prepare(size: number): Promise<void> {
-  cluster = new TestCluster({ size });
-  const directory = join(cluster.directory, 'store');
-  await mkdir(directory);
-  storeFlags = ['--snapshot-backup-url', `file://${directory}`];
+/** A suite's tests run in order on one cluster. Each leaves it running, and gets an empty store. */
+function useCluster(size: number): void {
+  beforeAll(() => {
+    cluster = new TestCluster({ size });
+    cluster.start();
+  });
+  afterAll(() => cluster.destroy());
+  beforeEach(async () => {
+    await cluster.isHealthy();
+    await Promise.all(cluster.nodes.map((node) => node.isSettled()));
+    const directory = await mkdtemp(join(cluster.directory, 'store-'));
+    storeFlags = ['--snapshot-backup-url', `file://${directory}`];
+  });
 }
-
-async function start(size: number): Promise<void> {
-  await prepare(size);
-  await cluster.startHealthy();
-  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-}
-
-afterEach(() => cluster.destroy());
 
 function etcdctl(node: TestNode, ...args: readonly string[]): string {
   const tool = join(process.env['E2D_ETCD_BIN_DIR'] ?? '', 'etcdctl');
@@ -59,9 +59,11 @@ describe('a manual restore of one node', () => {
   let flags: readonly string[];
   let saved: Awaited<ReturnType<typeof save>>;
 
+  useCluster(1);
   beforeEach(async () => {
-    await start(1);
     node = cluster.node(0);
+    for (const name of await node.movedAside())
+      await rm(join(node.dataDir, name), { recursive: true });
     flags = flagsOf(node, 1);
     etcdctl(node, 'put', '/app', 'saved');
     saved = await save(node);
@@ -176,8 +178,9 @@ describe('a manual restore of one node', () => {
 describe('a manual restore of three nodes', () => {
   const members = () => cluster.nodes.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
 
-  async function startAndLoseAll() {
-    await start(3);
+  useCluster(3);
+
+  async function saveAndLoseAll() {
     etcdctl(cluster.node(0), 'put', '/app', 'saved');
     const saved = await save(cluster.node(0));
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
@@ -185,42 +188,7 @@ describe('a manual restore of three nodes', () => {
     return saved;
   }
 
-  test('restores all nodes as one cluster', async () => {
-    const { id } = await startAndLoseAll();
-    const clusterFlags = ['--initial-cluster', members(), '--initial-cluster-token', 'again-1'];
-    for (const node of cluster.nodes) {
-      const { err, exit } = await restore(
-        id,
-        ...flagsOf(node, 3),
-        ...storeFlags,
-        ...clusterFlags,
-        '--yes',
-      );
-      expect({ exit, err: exit === 0 ? '' : err }).toEqual({ exit: 0, err: '' });
-    }
-    cluster.start();
-    await cluster.isHealthy();
-    for (const node of cluster.nodes) {
-      await node.isSettled();
-      expect(readValue(node, '/app')).toBe('saved');
-    }
-    const records = cluster.nodes.map((node) => readValue(node, '/_e2d/cluster'));
-    expect(new Set(records).size).toBe(1);
-    expect(records[0]).toMatch(/"lineage":"again-1-[0-9a-f]{12}"/);
-  });
-
-  test('can restore a single node, which the empty nodes then join', async () => {
-    const { id, lineage } = await startAndLoseAll();
-    const first = cluster.node(0);
-    const confirmFlags = ['--yes', '--lineage', lineage];
-    expect((await restore(id, ...flagsOf(first, 3), ...storeFlags, ...confirmFlags)).exit).toBe(0);
-    cluster.start();
-    await cluster.isHealthy();
-    expect(readValue(cluster.node(2), '/app')).toBe('saved');
-  });
-
   test('does not create a second cluster alongside the serving one', async () => {
-    await start(3);
     const [first, ...others] = [cluster.node(0), cluster.node(1), cluster.node(2)];
     const { id, lineage } = await save(first);
     etcdctl(first, 'put', '/app', 'later');
@@ -256,8 +224,41 @@ describe('a manual restore of three nodes', () => {
     await cluster.isHealthy();
   });
 
+  test('restores all nodes as one cluster', async () => {
+    const { id } = await saveAndLoseAll();
+    const clusterFlags = ['--initial-cluster', members(), '--initial-cluster-token', 'again-1'];
+    for (const node of cluster.nodes) {
+      const { err, exit } = await restore(
+        id,
+        ...flagsOf(node, 3),
+        ...storeFlags,
+        ...clusterFlags,
+        '--yes',
+      );
+      expect({ exit, err: exit === 0 ? '' : err }).toEqual({ exit: 0, err: '' });
+    }
+    cluster.start();
+    await cluster.isHealthy();
+    for (const node of cluster.nodes) {
+      await node.isSettled();
+      expect(readValue(node, '/app')).toBe('saved');
+    }
+    const records = cluster.nodes.map((node) => readValue(node, '/_e2d/cluster'));
+    expect(new Set(records).size).toBe(1);
+    expect(records[0]).toMatch(/"lineage":"again-1-[0-9a-f]{12}"/);
+  });
+
+  test('can restore a single node, which the empty nodes then join', async () => {
+    const { id, lineage } = await saveAndLoseAll();
+    const first = cluster.node(0);
+    const confirmFlags = ['--yes', '--lineage', lineage];
+    expect((await restore(id, ...flagsOf(first, 3), ...storeFlags, ...confirmFlags)).exit).toBe(0);
+    cluster.start();
+    await cluster.isHealthy();
+    expect(readValue(cluster.node(2), '/app')).toBe('saved');
+  });
+
   test('requires a token, an explicit snapshot ID and a matching member list', async () => {
-    await prepare(3);
     const [first] = [cluster.node(0)];
     const wanted = ['--initial-cluster', members(), ...storeFlags, '--yes'];
     const { exit, err } = await restore('latest', ...flagsOf(first, 3), ...wanted);
