@@ -30,7 +30,10 @@ import { clouds } from '../../../adapters/object-stores/cloud-fixture.ts';
 const run = promisify(execFile);
 const { signal } = new AbortController();
 const valueBytes = 1024 * 1024;
-const valueCount = 96;
+/** Enough for three parts in an upload to a cloud. */
+const valueCount = 12;
+/** Twice the memory that a snapshot may use, and more than the buffers on its way can hold. */
+const largeValueCount = 96;
 
 let cluster: EtcdCluster;
 let endpoint: EtcdEndpoint;
@@ -41,8 +44,7 @@ beforeAll(async () => {
   directory = temporaryDirectory('taking');
   cluster = await startEtcdCluster(1);
   endpoint = createEtcdEndpoint(cluster.member(0).clientUrl);
-  await fill(cluster.member(0).clientUrl);
-  etcdctlStatus = await statusOf(await savedByEtcdctl('theirs.db'));
+  await fill(0, valueCount);
 });
 
 afterAll(async () => {
@@ -50,14 +52,16 @@ afterAll(async () => {
   await cluster?.stop();
 });
 
-async function fill(url: string): Promise<void> {
-  const client = new Etcd3({ hosts: url });
+/** Writes the values with these numbers, and records what etcdctl saves afterwards. */
+async function fill(from: number, to: number): Promise<void> {
+  const client = new Etcd3({ hosts: cluster.member(0).clientUrl });
   const value = randomBytes(valueBytes);
-  for (let key = 0; key < valueCount; key += 1) {
+  for (let key = from; key < to; key += 1) {
     value.writeUInt32LE(key);
     await client.put(`/fill/${key}`).value(value);
   }
   client.close();
+  etcdctlStatus = await statusOf(await savedByEtcdctl('theirs.db'));
 }
 
 async function emptyStore(): Promise<OpenStore> {
@@ -108,6 +112,24 @@ async function objectsOf(store: OpenStore) {
   return (await store.objects.list('', { signal })).map(({ key }) => key);
 }
 
+async function saveAndCompare(form: Pick<SaveSnapshotOptions, 'compression' | 'key'>) {
+  const store = await emptyStore();
+  const record = await saveSnapshot(optionsFor(store, { ...form }));
+  const to = join(directory, `${record.id}.db`);
+  const unpacked = await unpackSnapshot(
+    await store.objects.read(`${record.id}/etcd.backup.gz`, { signal }),
+    { to, keys: form.key === null ? [] : [form.key], signal },
+  );
+  expect(unpacked.contentSha256).toBe(record.content.sha256);
+  expect(await statusOf(to)).toEqual(etcdctlStatus);
+  expect(record.revision).toBe(etcdctlStatus.revision);
+  const { revision } = record;
+  const digests = await digestsOfFile(to, { from: revision, signal });
+  const proof = proofOfSnapshot(record, 'key' in form && form.key ? [form.key] : []);
+  expect(proof).toEqual({ first: revision, digests: digests.at(revision) });
+  return { store, record };
+}
+
 describe('a snapshot in a file', () => {
   test('equals what etcdctl saves, and replaces the previous file', async () => {
     const path = join(directory, 'local.db');
@@ -155,36 +177,11 @@ describe('a snapshot in a file', () => {
 describe('a snapshot of a real etcd', () => {
   const key = new SnapshotKey(randomBytes(32));
 
-  async function saveAndCompare(form: Pick<SaveSnapshotOptions, 'compression' | 'key'>) {
-    const store = await emptyStore();
-    const record = await saveSnapshot(optionsFor(store, { ...form }));
-    const to = join(directory, `${record.id}.db`);
-    const unpacked = await unpackSnapshot(
-      await store.objects.read(`${record.id}/etcd.backup.gz`, { signal }),
-      { to, keys: form.key === null ? [] : [form.key], signal },
-    );
-    expect(unpacked.contentSha256).toBe(record.content.sha256);
-    expect(await statusOf(to)).toEqual(etcdctlStatus);
-    expect(record.revision).toBe(etcdctlStatus.revision);
-    const { revision } = record;
-    const digests = await digestsOfFile(to, { from: revision, signal });
-    const proof = proofOfSnapshot(record, 'key' in form && form.key ? [form.key] : []);
-    expect(proof).toEqual({ first: revision, digests: digests.at(revision) });
-    return { store, record };
-  }
-
   test.each([
     ['encrypted', { compression: 'none', key }],
     ['compressed', { compression: 'gzip', key: null }],
   ] as const)('equals what etcdctl saves: %s', async (_, form) => {
     await saveAndCompare(form);
-  });
-
-  test('equals what etcdctl saves, and appears in the catalogue with its record', async () => {
-    const { store, record } = await saveAndCompare({ compression: 'none', key: null });
-    const { entries, problems, unfinished } = await new Catalogue(store).list({ signal });
-    expect(entries).toMatchObject([{ kind: 'e2d', id: record.id, record, proof: null }]);
-    expect({ problems, unfinished }).toEqual({ problems: [], unfinished: [] });
   });
 
   test.each(clouds)('can be stored in $name', async ({ start }) => {
@@ -208,6 +205,18 @@ describe('a snapshot of a real etcd', () => {
     expect(one.id).not.toBe(other.id);
     const { entries } = await new Catalogue(store).list({ signal });
     expect(entries.map(({ id }) => id).sort()).toEqual([one.id, other.id].sort());
+  });
+});
+
+// The database stays large from here on.
+describe('a snapshot of a large database', () => {
+  beforeAll(() => fill(valueCount, largeValueCount));
+
+  test('equals what etcdctl saves, and appears in the catalogue with its record', async () => {
+    const { store, record } = await saveAndCompare({ compression: 'none', key: null });
+    const { entries, problems, unfinished } = await new Catalogue(store).list({ signal });
+    expect(entries).toMatchObject([{ kind: 'e2d', id: record.id, record, proof: null }]);
+    expect({ problems, unfinished }).toEqual({ problems: [], unfinished: [] });
   });
 
   test('S19: is aborted if it blocks a defragmentation', async () => {
