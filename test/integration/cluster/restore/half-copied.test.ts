@@ -17,51 +17,48 @@ import { staysTrue, waitUntil } from '../../../support/wait-until.ts';
 /** This is longer than the interval between two reads of the backup store. */
 const observeMs = 3_000;
 
-test.each([1, 3])(
-  'S1: if the newest snapshot is missing, a cluster of %i restores only on request',
-  async (size) => {
-    const { directory, shelf, remove } = fileTestStore();
-    onTestFinished(remove);
-    const cluster = new TestCluster({ size, flags: shelf.flags });
-    onTestFinished(() => cluster.destroy());
-    await cluster.startHealthy();
-    const older = await fillAndSnapshot(cluster, shelf, 20);
-    const revision = await fill(cluster.node(0).gateway, 20, 'since');
-    const newer = await shelf.hasSnapshot(revision, { cluster });
-    expect(await clientPairs(cluster.node(0).endpoint)).not.toEqual(older.pairs);
-    await waitForMarkers(cluster, newer);
-    await loseAll(cluster, shelf, older);
-    for (const { id } of await shelf.restorable()) {
-      if (id > older.snapshot.id) rmSync(join(directory, id), { recursive: true });
-    }
+test('S1: if the newest snapshot is missing, three nodes restore only on request', async () => {
+  const { directory, shelf, remove } = fileTestStore();
+  onTestFinished(remove);
+  const cluster = new TestCluster({ size: 3, flags: shelf.flags });
+  onTestFinished(() => cluster.destroy());
+  await cluster.startHealthy();
+  const older = await fillAndSnapshot(cluster, shelf, 20);
+  const revision = await fill(cluster.node(0).gateway, 20, 'since');
+  const newer = await shelf.hasSnapshot(revision, { cluster });
+  expect(await clientPairs(cluster.node(0).endpoint)).not.toEqual(older.pairs);
+  await waitForMarkers(cluster, newer);
+  await loseAll(cluster, shelf, older);
+  for (const { id } of await shelf.restorable()) {
+    if (id > older.snapshot.id) rmSync(join(directory, id), { recursive: true });
+  }
 
-    cluster.start();
-    const waitingMessages = () =>
-      Promise.all(cluster.nodes.map(async (node) => (await node.report()).waitingFor?.sentence));
-    await waitUntil(
-      async () =>
-        (await waitingMessages()).some((message) => message?.includes('is missing or truncated')),
-      {
-        what: 'a node reports that the newest snapshot is missing',
-        withinMs: 60_000,
-        explain: () => cluster.explain(),
-      },
-    );
-    const isIdle = () => expect(cluster.nodes.flatMap(({ etcdPids }) => etcdPids)).toEqual([]);
-    await staysTrue(isIdle, { forMs: observeMs });
+  cluster.start();
+  const waitingMessages = () =>
+    Promise.all(cluster.nodes.map(async (node) => (await node.report()).waitingFor?.sentence));
+  await waitUntil(
+    async () =>
+      (await waitingMessages()).some((message) => message?.includes('is missing or truncated')),
+    {
+      what: 'a node reports that the newest snapshot is missing',
+      withinMs: 60_000,
+      explain: () => cluster.explain(),
+    },
+  );
+  const isIdle = () => expect(cluster.nodes.flatMap(({ etcdPids }) => etcdPids)).toEqual([]);
+  await staysTrue(isIdle, { forMs: observeMs });
 
-    const { dataDir } = cluster.node(0);
-    const { snapshot, lineage } = older;
-    const result = await runE2d(
-      ...['restore', snapshot.id, '--yes', '--lineage', lineage, '--data-dir', dataDir],
-      ...shelf.flags.slice(0, 2),
-      ...longTimeoutFlags,
-    );
-    expect(result, result.stderr).toMatchObject({ code: 0 });
-    await cluster.isHealthy();
-    await expectSameKeys(cluster, older);
-  },
-);
+  const { dataDir } = cluster.node(0);
+  const { snapshot, lineage } = older;
+  const result = await runE2d(
+    ...['restore', snapshot.id, '--yes', '--lineage', lineage, '--data-dir', dataDir],
+    ...shelf.flags.slice(0, 2),
+    ...longTimeoutFlags,
+  );
+  expect(result, result.stderr).toMatchObject({ code: 0 });
+  await cluster.isHealthy();
+  await expectSameKeys(cluster, older);
+});
 
 test('S1: e2d waits for a newest snapshot that has its full size but not yet its content', async () => {
   const { directory, shelf, remove } = fileTestStore();

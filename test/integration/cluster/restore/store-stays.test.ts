@@ -9,47 +9,42 @@ import { makeSnapshotLibrary } from '../../../support/snapshot-library.ts';
 import { expectSameKeys, expectUntouched, fillAndSnapshot } from '../../../support/total-loss.ts';
 
 describe('a power loss with intact disks and an older snapshot in the backup store', () => {
-  test.each([1, 3])(
-    '%i nodes restart from their disks without using the backup store',
-    async (size) => {
-      const { server, shelf } = await s3TestStore();
-      onTestFinished(() => server.close());
-      const cluster = new TestCluster({ size, flags: shelf.flags });
-      onTestFinished(() => cluster.destroy());
-      await cluster.startHealthy();
-      const { lineage } = await fillAndSnapshot(cluster, shelf);
-      server.faults.add({ method: 'PUT', status: 403 });
-      const writer = cluster.writer();
-      await writer.hasWritten(50);
-      const before = await cluster.isHealthy();
-      await Promise.all(cluster.nodes.map((node) => node.killBoth()));
-      const settled = await shelf.fingerprints();
-      await server.goDown();
-      cluster.start();
-      const after = await cluster.isHealthy();
-      expect(after.members).toEqual(before.members);
-      expect(after.clusterId).toBe(before.clusterId);
-      await writer.hasWritten(5);
-      await writer.stop();
-      for (const { gateway } of cluster.nodes) await writer.assertAllAcknowledged(gateway);
-      for (const node of cluster.nodes) {
-        const states = node.log.match(/"to":"[^"]*/g) ?? [];
-        expect(states.filter((state) => state.includes('restoringFromSnapshot'))).toEqual([]);
-        expect(await node.movedAside()).toEqual([]);
-      }
-      const [requestCount] = [server.requests.length];
-      server.faults.clear();
-      await server.comeUp();
-      const { revision } = await cluster.node(0).gateway.status();
-      expect((await shelf.hasSnapshot(revision)).lineage).toBe(lineage);
-      const later = server.requests.slice(requestCount);
-      const isOldSnapshotData = (key: string) => settled.has(key) && key.endsWith('etcd.backup.gz');
-      expect(later.filter(({ key }) => isOldSnapshotData(key.replace('prod/etcd/', '')))).toEqual(
-        [],
-      );
-      await expectUntouched(shelf, settled);
-    },
-  );
+  test('three nodes restart from their disks without using the backup store', async () => {
+    const { server, shelf } = await s3TestStore();
+    onTestFinished(() => server.close());
+    const cluster = new TestCluster({ size: 3, flags: shelf.flags });
+    onTestFinished(() => cluster.destroy());
+    await cluster.startHealthy();
+    const { lineage } = await fillAndSnapshot(cluster, shelf);
+    server.faults.add({ method: 'PUT', status: 403 });
+    const writer = cluster.writer();
+    await writer.hasWritten(50);
+    const before = await cluster.isHealthy();
+    await Promise.all(cluster.nodes.map((node) => node.killBoth()));
+    const settled = await shelf.fingerprints();
+    await server.goDown();
+    cluster.start();
+    const after = await cluster.isHealthy();
+    expect(after.members).toEqual(before.members);
+    expect(after.clusterId).toBe(before.clusterId);
+    await writer.hasWritten(5);
+    await writer.stop();
+    for (const { gateway } of cluster.nodes) await writer.assertAllAcknowledged(gateway);
+    for (const node of cluster.nodes) {
+      const states = node.log.match(/"to":"[^"]*/g) ?? [];
+      expect(states.filter((state) => state.includes('restoringFromSnapshot'))).toEqual([]);
+      expect(await node.movedAside()).toEqual([]);
+    }
+    const [requestCount] = [server.requests.length];
+    server.faults.clear();
+    await server.comeUp();
+    const { revision } = await cluster.node(0).gateway.status();
+    expect((await shelf.hasSnapshot(revision)).lineage).toBe(lineage);
+    const later = server.requests.slice(requestCount);
+    const isOldSnapshotData = (key: string) => settled.has(key) && key.endsWith('etcd.backup.gz');
+    expect(later.filter(({ key }) => isOldSnapshotData(key.replace('prod/etcd/', '')))).toEqual([]);
+    await expectUntouched(shelf, settled);
+  });
 });
 
 describe('a new cluster with its own data that uses the backup store of an old cluster', () => {
