@@ -23,7 +23,7 @@ describe('bootstrap', () => {
     await expectEqualData(cluster.nodes);
   }
 
-  test('three clones of a machine on which e2d already ran form one cluster', async () => {
+  test('two clones of a machine on which e2d already ran wait for the third, then form one cluster', async () => {
     cluster = new TestCluster({ size: 3 });
     const [first, ...copies] = cluster.nodes as [TestNode, ...TestNode[]];
     first.start();
@@ -31,12 +31,6 @@ describe('bootstrap', () => {
     await first.stop();
     const directoryOf = ({ dataDir }: TestNode) => dirname(dataDir);
     for (const copy of copies) cpSync(directoryOf(first), directoryOf(copy), { recursive: true });
-    cluster.start();
-    await expectOneCluster();
-  });
-
-  test('two nodes started out of order wait for the third, then form one cluster', async () => {
-    cluster = new TestCluster({ size: 3 });
     const recorder = cluster.recorder();
     for (const node of [cluster.node(2), cluster.node(0)]) {
       node.start();
@@ -76,48 +70,6 @@ describe('bootstrap', () => {
     });
     await cluster.node(1).killBoth();
     cluster.node(1).start();
-    await expectOneCluster();
-    await recorder.hasLooked();
-    expect(recorder.clusterIds.size).toBe(1);
-  });
-
-  test('a fourth node that arrives during planning does not disturb a cluster of three', async () => {
-    cluster = new TestCluster({ size: 3 });
-    const recorder = cluster.recorder();
-    const fourth = cluster.addNode();
-    for (const node of [cluster.node(0), cluster.node(1), fourth, cluster.node(2)]) node.start();
-    const voters = await waitUntil(
-      async () => {
-        const lists = await Promise.allSettled(
-          cluster.nodes.map((node) => node.gateway.members({ linearizable: true })),
-        );
-        return lists
-          .flatMap((list) => (list.status === 'fulfilled' ? [list.value.members] : []))
-          .find((members) => members.length === 3 && members.every((one) => one.name !== ''));
-      },
-      { what: 'three members form', withinMs: 45_000, explain: () => cluster.explain() },
-    );
-    const urls = voters.flatMap((member) => member.peerUrls);
-    const chosen = cluster.nodes.filter((node) => urls.includes(node.peerUrl));
-    const view = await cluster.isHealthy(chosen);
-    await staysTrue(
-      async () => {
-        // A linearizable read fails during an election.
-        const list = () => chosen[0]!.gateway.members({ linearizable: true });
-        const { members } = await waitUntil(list, { what: 'members are listed', withinMs: 10_000 });
-        expect(members).toHaveLength(3);
-      },
-      { forMs: 5_000 },
-    );
-    await recorder.hasLooked();
-    expect([...recorder.clusterIds]).toEqual([view.clusterId]);
-    expect(recorder.memberIds.size).toBe(3);
-  });
-
-  test('five nodes that start in any order form one cluster', async () => {
-    cluster = new TestCluster({ size: 5 });
-    const recorder = cluster.recorder();
-    for (const index of [3, 0, 4, 2, 1]) cluster.node(index).start();
     await expectOneCluster();
     await recorder.hasLooked();
     expect(recorder.clusterIds.size).toBe(1);

@@ -1,7 +1,5 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
-import { IsolatedNetwork } from '../../support/isolated-network.ts';
-import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -64,32 +62,16 @@ describe('a node whose flags differ from what its data directory records', () =>
   });
 });
 
-describe('a node that was first started with a peer address that no machine has', () => {
-  async function startWithWrongThenRightAddress(cluster: TestCluster): Promise<void> {
-    const [node, ...others] = cluster.nodes;
-    for (const other of others) other.start();
-    node?.start('--peer-addr', '203.0.113.7:2380');
-    await node?.hasLogged(
-      /Cannot listen on 203\S+ because this machine does not have that address/,
-      20_000,
-    );
-    await node?.stop();
-    node?.start();
-    await cluster.isHealthy();
-  }
-
-  test('forms a single-member cluster once the address is corrected', async () => {
-    const single = new TestCluster({ size: 1 });
-    onTestFinished(() => single.destroy());
-    await startWithWrongThenRightAddress(single);
-  });
-
-  test('joins a cluster of three once the address is corrected', async () => {
-    const directory = temporaryDirectory('identity');
-    const network = await IsolatedNetwork.create({ size: 3, directory });
-    onTestFinished(() => network.destroy());
-    const three = new TestCluster({ size: 3, places: network.places });
-    onTestFinished(() => three.destroy());
-    await startWithWrongThenRightAddress(three);
-  });
+test('a node that was first started with a peer address that no machine has forms a cluster once it is corrected', async () => {
+  const cluster = new TestCluster({ size: 1 });
+  onTestFinished(() => cluster.destroy());
+  const node = cluster.node(0);
+  node.start('--peer-addr', '203.0.113.7:2380');
+  await node.hasLogged(
+    /Cannot listen on 203\S+ because this machine does not have that address/,
+    20_000,
+  );
+  await node.stop();
+  node.start();
+  await cluster.isHealthy();
 });

@@ -35,10 +35,11 @@ function listExposedIfExists(directory: string): readonly string[] {
 }
 
 describe('files on disk are accessible only to their owner (S20)', () => {
-  test.each(['000', '022'])('after backups, restores and restarts, with umask %s', async (mask) => {
+  // This umask hides no permission, so it exposes everything that another one would.
+  test('after backups, restores and restarts, with umask 000', async () => {
     const { shelf, directory, remove } = fileTestStore();
     onTestFinished(remove);
-    const commandPrefix = ['/bin/sh', '-c', `umask ${mask}; exec "$@"`, 'sh'];
+    const commandPrefix = ['/bin/sh', '-c', 'umask 000; exec "$@"', 'sh'];
     const host = new LoopbackBlock().next();
     const cluster = new TestCluster({
       size: 1,

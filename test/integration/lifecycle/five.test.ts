@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import {
   type ClusterMonitors,
@@ -16,13 +16,21 @@ describe('five nodes', () => {
 
   beforeAll(async () => {
     cluster = new TestCluster({ size: 5, flags: ['--health-check-timeout', '60s'] });
-    before = await cluster.startHealthy();
+    const recorder = cluster.recorder();
+    for (const index of [3, 0, 4, 2, 1]) cluster.node(index).start();
+    before = await cluster.isHealthy();
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-    witnesses = { writer: cluster.writer(), recorder: cluster.recorder() };
+    witnesses = { writer: cluster.writer(), recorder };
     await witnesses.writer.hasWritten(50);
   });
 
   afterAll(() => cluster.destroy());
+
+  test('that start in any order form one cluster', async () => {
+    const names = before.members.map((member) => member.name).sort();
+    expect(names).toEqual(cluster.nodes.map((node) => node.name).sort());
+    await expectNothingLost(cluster, witnesses);
+  });
 
   test('have all acknowledged writes once one of three killed nodes is back', async () => {
     const { writer } = witnesses;
@@ -39,27 +47,6 @@ describe('five nodes', () => {
     expect(await writer.assertAllAcknowledged(survivor.gateway)).toBeGreaterThan(50);
     for (const node of [leader, another]) node.start();
     const view = await expectNothingLost(cluster, witnesses);
-    expect(view.members).toEqual(before.members);
-    expectNoMembershipChange(before, witnesses.recorder);
-  });
-
-  test('S22: a node started with -n 3 beside them does not join, and says why', async () => {
-    const members = [...cluster.nodes];
-    const wrongSizeNode = cluster.addNode({ size: 3, name: 'stranger' });
-    onTestFinished(() => {
-      wrongSizeNode.destroy();
-      cluster.nodes.pop();
-    });
-    wrongSizeNode.start();
-    const waitingFor = async () => (await wrongSizeNode.report()).waitingFor;
-    await expect.poll(waitingFor, { interval: 200 }).toMatchObject({
-      rule: 'S22',
-      sentence: expect.stringContaining('with -n 3, but the running cluster has size 5'),
-      command: expect.stringContaining('Restart this node with -n 5'),
-    });
-    expect(wrongSizeNode.etcdPids).toEqual([]);
-    expect(await wrongSizeNode.stop()).toEqual({ code: 0, signal: null });
-    const view = await expectNothingLost(cluster, witnesses, members);
     expect(view.members).toEqual(before.members);
     expectNoMembershipChange(before, witnesses.recorder);
   });

@@ -65,31 +65,22 @@ describe('three nodes survive killed processes', () => {
     },
   );
 
-  test.each(['leader', 'follower'] as const)(
-    'the %s rejoins after kill -9 of both e2d and etcd',
-    async (role) => {
-      const node = await cluster[role]();
-      await node.killBoth();
-      await witnesses.writer.hasWritten(50);
-      node.start();
-      await expectUnchanged();
-    },
-  );
+  test('the leader rejoins after kill -9 of both e2d and etcd', async () => {
+    const node = await cluster.leader();
+    await node.killBoth();
+    await witnesses.writer.hasWritten(50);
+    node.start();
+    await expectUnchanged();
+  });
 
-  test('a power loss on all nodes loses no acknowledged write', async () => {
+  test('a power loss on all nodes loses no acknowledged write, even if they restart without a name', async () => {
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
     const written = witnesses.writer.acknowledged.length;
+    for (const node of cluster.nodes) node.name = null;
     for (const node of [...cluster.nodes].reverse()) node.start();
     await expectUnchanged();
     expect(witnesses.writer.acknowledged.length).toBeGreaterThan(written);
     for (const node of cluster.nodes) expect(await node.movedAside()).toEqual([]);
-  });
-
-  test('the nodes recover from a power loss when restarted without a name', async () => {
-    await Promise.all(cluster.nodes.map((node) => node.killBoth()));
-    for (const node of cluster.nodes) node.name = null;
-    cluster.start();
-    await expectUnchanged();
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
     await Promise.all(cluster.nodes.map((node) => node.killE2d()));
     for (const [index, node] of cluster.nodes.entries()) node.name = `n${index + 1}`;

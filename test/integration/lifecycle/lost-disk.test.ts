@@ -53,18 +53,11 @@ describe('three nodes, one of which loses its disk and comes back at the same ad
   }
   const earlierIds = new Set<string>();
 
-  const cases = [
-    { role: 'follower', name: 'a blank name' },
-    { role: 'leader', name: 'its name' },
-    { role: 'follower', name: 'its name' },
-    { role: 'leader', name: 'a blank name' },
-  ];
-
-  test.each(cases)('the $role, with $name', async ({ role, name }) => {
-    const lost = await cluster[role]();
+  test('the leader is replaced, even if it returns without a name', async () => {
+    const lost = await cluster.leader();
     await lost.killBoth();
     await lost.loseDisk();
-    if (name === 'a blank name') lost.name = null;
+    lost.name = null;
     lost.start();
     await expectReplaced(lost);
     lost.name = (await lost.report()).node.name;

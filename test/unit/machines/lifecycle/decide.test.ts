@@ -1041,3 +1041,12 @@ test('a new node names the member that has its address, instead of only asking t
   expect(decision).toMatchObject({ kind: 'wait', rule: 'S2' });
   expect(JSON.stringify(decision)).toMatch(/same address as b.*address of its own/);
 });
+
+test('S22: a new node with another size is told both sizes, and which one to use', () => {
+  const decision = decide(lifecycleFacts({ answer: threeOthers({ requiredSize: 5 }) }));
+  expect(decision).toMatchObject({
+    rule: 'S22',
+    reason: expect.stringContaining('with -n 3, but the running cluster has size 5'),
+    command: expect.stringContaining('Restart this node with -n 5'),
+  });
+});

@@ -195,6 +195,11 @@ describe('a participant', () => {
     expect(stepOf(own, [peer('a'), c]).kind).toBe('release');
   });
 
+  test('is released by a coordinator whose earlier address is still listed as failed', () => {
+    const earlier = { ...voting('a', 'acknowledged'), peerUrl: 'http://typo:2380' };
+    expect(stepOf(own, [{ ...earlier, liveness: 'failed' }, peer('a'), c]).kind).toBe('release');
+  });
+
   test('stays bound to a coordinator that now has data: the plan may have been carried out', () => {
     expect(stepOf(own, [peer('a', { data: 'readable' }), c]).kind).toBe('wait');
     expect(stepOf(own, [peer('a', { data: 'lost' }), c]).kind).toBe('wait');
