@@ -10,10 +10,7 @@ import {
 import { waitUntil } from '../../../support/wait-until.ts';
 import { startKillFixture, waitUntilKilled } from './kills.ts';
 
-test.each([
-  ['that node reverts to its old data if another disk is also lost', 1],
-  ['that node rejoins the others', null],
-] as const)('a power loss on all nodes after only one has rolled back: %s', async (_, lost) => {
+test('after a power loss and a lost disk, the only node that has rolled back reverts to its old data', async () => {
   const { cluster, shelf, switches } = await startKillFixture();
   const history = await prepareRollbackHistory(cluster, shelf);
   // The first node coordinates. A fast node installs its data before the others stop their etcds.
@@ -25,7 +22,7 @@ test.each([
     cluster.nodes.map((node, at) => switches[at] && waitUntilKilled(node, switches[at])),
   );
   await Promise.all(cluster.nodes.map((node) => node.killBoth()));
-  if (lost !== null) await cluster.node(lost).loseDisk();
+  await cluster.node(1).loseDisk();
   cluster.start();
   await waitUntil(
     async () => {

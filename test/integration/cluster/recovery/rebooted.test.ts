@@ -4,7 +4,6 @@ import { TestCluster } from '../../../support/cluster.ts';
 import { expectEqualData } from '../../../support/cluster-assertions.ts';
 import { identityOf, waitForNewLineage } from '../../../support/recovery.ts';
 import { runE2d, type TestNode } from '../../../support/test-node.ts';
-import { waitUntil } from '../../../support/wait-until.ts';
 
 test('S15: after a power loss and two lost disks, "e2d recover" rebuilds from the survivor', async () => {
   const cluster = new TestCluster({ size: 3, flags: ['--health-check-timeout', '60s'] });
@@ -45,34 +44,4 @@ test('S15: after a power loss and two lost disks, "e2d recover" rebuilds from th
   await cluster.isHealthy();
   for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
   await expectEqualData(cluster.nodes);
-});
-
-test('S15: of two survivors, the one with the longer log is proposed', async () => {
-  const cluster = new TestCluster({ size: 5, flags: ['--health-check-timeout', '60s'] });
-  onTestFinished(() => cluster.destroy());
-  await cluster.startHealthy();
-  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-  const [behind, ahead, ...lost] = cluster.nodes as [TestNode, TestNode, ...TestNode[]];
-  await behind.killBoth();
-  const writer = cluster.writer([ahead]);
-  await writer.hasWritten(50);
-  await Promise.all([ahead, ...lost].map((node) => node.killBoth()));
-  await writer.stop();
-
-  behind.start();
-  ahead.start();
-  const { stdout } = await waitUntil(
-    async () => {
-      const shown = await runE2d('recover', '--dry-run', '--data-dir', behind.dataDir);
-      return /data of n2 +\d+ +\d+ +\d+/.test(shown.stdout) ? shown : null;
-    },
-    {
-      what: 'the dry run lists the data of both survivors',
-      withinMs: 30_000,
-      everyMs: 2_000,
-      explain: () => cluster.explain(),
-    },
-  );
-  expect(stdout).toMatch(/data of n1 \(this node\) +\d+ +\d+ +\d+ .* to \d+/);
-  expect(stdout).toContain('Recommended: data of n2');
 });

@@ -64,6 +64,7 @@ describe('an announcement', () => {
       { clusterId: null, lineage: null, status: 'surveying', data: 'none' },
     ],
     ['of a restored cluster', { parentLineage: 'an-older-lineage' }],
+    ['of a cluster that replaced another', { parentLineage: 'an-older-lineage', isHeir: true }],
     ['with a vote', { plan: { id: 'p1', stage: 'acknowledged' } }],
     [
       'with a proposal',

@@ -57,6 +57,27 @@ test('S15: reads this node’s files if its etcd hangs', async () => {
   expect(other).toEqual(['m2', true, undefined]);
 });
 
+test('S15: of two survivors whose etcds do not serve, the one with the longer log is proposed', async () => {
+  const logTo = (index: number) => ({ term: 4, index, revision: index - 10, isOlder: false });
+  const clusterId = report.cluster.id;
+  const seen: StatusReport = {
+    ...report,
+    etcd: { ...report.etcd, log: logTo(40) },
+    peers: [
+      { ...peer, ...nodeAt('m2'), clusterId, liveness: 'alive', data: 'readable', log: logTo(90) },
+    ],
+  };
+  const pool = { at: (url: string) => scriptedEndpoint(url, {}) } as never;
+  const options = { pool, readOwn: async () => null, timeoutMs: 1, signal: AbortSignal.any([]) };
+  const survivors = await askSurvivors(survivorsIn(seen), options);
+  const { best, sources } = rankSources({ survivors, snapshots: [], clusterId, lineage: 'l1' });
+  expect(best).toMatchObject({ source: { survivor: { name: 'm2' } }, revision: 80 });
+  expect(sources[1]).toMatchObject({
+    source: { survivor: { isOwn: true } },
+    lost: { from: 31, to: 80 },
+  });
+});
+
 test('S22: reads this node’s files if another cluster answers at its address', async () => {
   const log = { clusterId: 'c2', raftTerm: 4, index: 90, dbSizeBytes: null, isAtRest: true };
   const [own] = await found(['m1'], { ...log, revision: 70 });

@@ -379,6 +379,7 @@ describe('S15: a second cluster with the same origin', () => {
       );
     const run = start().done('launchEtcd', { pid: 7 });
     run.send({ type: 'cluster.surveyed', atMs: 0, answer: rebuilt });
+    expect(run.state).toBe('active.yielding');
     run.done('stopEtcd', null, 'endReplacedEtcd');
     expect(run.state).toContain('deciding.awaitingOperator');
     expect(run.context.decision).toMatchObject({

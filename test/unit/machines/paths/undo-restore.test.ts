@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Identity, Peer } from '../../../../machines/facts.ts';
 import { plan, plannedMember } from '../../../support/bound-to-go-back.ts';
-import { hostCheck, identity, peer } from '../../../support/builders.ts';
+import { hostCheck, identity, member, peer } from '../../../support/builders.ts';
 import { ChartRun, prepared, probed } from '../../../support/chart-run.ts';
 
 /** `a` has carried out a request to leave `l1`, and then lost power. */
@@ -31,6 +31,25 @@ test('it also reverts if the others appear after its etcd has failed to reach qu
   expect(run.state).toContain('quorum.lost');
   run.send({ type: 'gossip.changed', atMs: 0, peers: [dropped, emptied] });
   expect(run.state).toBe('active.takingBack.ending');
+});
+
+test('S2: a node that restored alone stops its etcd and rejoins if the old cluster answers', () => {
+  const run = restarted();
+  const answer = {
+    kind: 'answers',
+    clusterId: 'c1',
+    members: ['a', 'b', 'c'].map((name) => member(name)),
+    answering: ['mb', 'mc'],
+    record: { lineage: 'l1', requiredSize: 3 },
+  } as const;
+  run.send({ type: 'cluster.surveyed', atMs: 0, answer });
+  expect(run.state).toBe('active.yielding');
+  run.done('stopEtcd', null, 'endReplacedEtcd');
+  expect(run.context.decision).toMatchObject({
+    path: 'remove-dead-then-rejoin',
+    rule: 'S2',
+    moveAside: 'superseded',
+  });
 });
 
 describe('a restored cluster that lost all other disks before it served', () => {
