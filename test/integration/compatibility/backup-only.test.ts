@@ -9,7 +9,7 @@ import { callE2d } from '../../support/call-e2d.ts';
 import { EtcdGateway } from '../../support/etcd-gateway.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { childEnvironment, testedE2d } from '../../support/test-node.ts';
+import { childEnvironment } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import {
   readFixture,
@@ -17,16 +17,21 @@ import {
   releasesSince050,
   unpack,
 } from '../../unit/compatibility/releases.ts';
-import { deadlineMs, runProgram } from './clients.ts';
+import { callE2dIn, deadlineMs } from './clients.ts';
 
 let directory: string;
 let storeFlags: readonly string[];
 
 async function snapshot(...args: string[]) {
-  const command = [...testedE2d, 'snapshot', ...args, ...storeFlags, '--json'];
-  const { code, stdout, stderr } = await runProgram(command, directory);
-  expect(code, stderr).toBe(0);
-  return JSON.parse(stdout);
+  const { exit, out, err } = await callE2dIn(
+    directory,
+    'snapshot',
+    ...args,
+    ...storeFlags,
+    '--json',
+  );
+  expect(exit, err).toBe(0);
+  return JSON.parse(out);
 }
 
 async function expectRestored(flags: string[], keys: { key: string; value: string }[]) {

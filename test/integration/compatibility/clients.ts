@@ -3,6 +3,8 @@ import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { vi } from 'vitest';
+import { type CommandResult, callE2d } from '../../support/call-e2d.ts';
 import { childEnvironment, type Output } from '../../support/test-node.ts';
 
 /** The deadline of every wait in these tests. It is long because the machine may be very busy. */
@@ -17,6 +19,19 @@ export function runProgram([program = '', ...args]: readonly string[], cwd: stri
       resolve({ code: child.exitCode, stdout, stderr }),
     );
   });
+}
+
+/** Like `runProgram` for the current e2d, but without the cost of a new process. */
+export async function callE2dIn(directory: string, ...args: string[]): Promise<CommandResult> {
+  const cwd = process.cwd();
+  process.chdir(directory);
+  vi.stubEnv('STATE_DIRECTORY', join(directory, 'machine'));
+  try {
+    return await callE2d(...args);
+  } finally {
+    vi.unstubAllEnvs();
+    process.chdir(cwd);
+  }
 }
 
 /** Sends a request to the admin API by its documented protocol, not through e2d's own client. */

@@ -1,7 +1,7 @@
 import { copyFileSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { type CommandResult, callE2d } from '../../support/call-e2d.ts';
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { readVersionsAt } from '../../../src/adapters/etcd/data-dir/database-keys.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -13,7 +13,7 @@ import {
   releasesSince050,
   unpack,
 } from '../../unit/compatibility/releases.ts';
-import { deadlineMs, requestLocalNode, runProgram } from './clients.ts';
+import { callE2dIn, deadlineMs, requestLocalNode, runProgram } from './clients.ts';
 
 const keyFlags = ['--snapshot-encryption-key-file', 'snapshot.key'];
 
@@ -30,22 +30,9 @@ class Machine {
     this.#storeFlags = ['--snapshot-backup-url', `file://${join(this.directory, 'store')}`];
   }
 
-  /** Runs a command in the machine's directory, without the cost of a new process. */
-  async call(...args: string[]): Promise<CommandResult> {
-    const cwd = process.cwd();
-    process.chdir(this.directory);
-    vi.stubEnv('STATE_DIRECTORY', join(this.directory, 'machine'));
-    try {
-      return await callE2d(...args);
-    } finally {
-      vi.unstubAllEnvs();
-      process.chdir(cwd);
-    }
-  }
-
   /** Runs a command on the backup store, and returns its output. */
   async e2d(...args: string[]): Promise<string> {
-    const { exit, out, err } = await this.call(...args, ...this.#storeFlags);
+    const { exit, out, err } = await callE2dIn(this.directory, ...args, ...this.#storeFlags);
     expect(exit, `e2d ${args.join(' ')}: ${err}${out}`).toBe(0);
     return out;
   }
@@ -101,6 +88,20 @@ class Machine {
         }))
         .filter(({ key }) => !key.startsWith('/_e2d'));
     });
+  }
+
+  /** Like `keys`, but reads the database file, so no node has to run. */
+  async storedKeys() {
+    const { versions } = await readVersionsAt(join(this.node.dataDir, 'member/snap/db'), {
+      revision: Infinity,
+      isWanted: (key) => !key.startsWith('/_e2d'),
+      keep: ({ value, leaseId, ...revisions }) => ({
+        value: Buffer.from(value).toString('latin1'),
+        ...revisions,
+        ...(leaseId === undefined ? {} : { hasLease: true }),
+      }),
+    });
+    return [...versions.keys()].sort().map((key) => ({ key, ...versions.get(key) }));
   }
 
   destroy(): Promise<void> {
@@ -174,7 +175,10 @@ describe.each(releases)('the backup store of %s', (release) => {
       keys,
     })),
   ];
-  for (const { name, args, revision, keys } of restores) {
+  // The others differ from these only in how the backup is encoded.
+  const started = [restores[0], restores[snapshots.length]];
+  for (const restore of restores) {
+    const { name, args, revision, keys } = restore;
     test(`restores ${name}, labelled ${label}`, async () => {
       const machine = machineForTest(release);
       const { host } = machine.node;
@@ -182,8 +186,11 @@ describe.each(releases)('the backup store of %s', (release) => {
       const target = [...member, '--data-dir', 'data', '--yes'];
       const receipt = await machine.json('snapshot', 'restore', ...args, ...target);
       expect(receipt.verifiedRevision).toBe(hasDigests ? revision : null);
-      await machine.start();
-      expect(await machine.keys()).toEqual(keys);
+      expect(await machine.storedKeys()).toEqual(keys);
+      if (started.includes(restore)) {
+        await machine.start();
+        expect(await machine.keys()).toEqual(keys);
+      }
     });
   }
 
@@ -208,7 +215,13 @@ test.each(['def9c09b5', 'b13c2c379', 'd58f1403', '1e7bd644', '3c31f5e0'])(
     const { control } = readFixture(release, 'contents.json');
     for (const [command, output] of Object.entries(control)) {
       const store = join(machine.directory, 'store');
-      const { out, err } = await machine.call('ctl', '-backup-store', store, command);
+      const { out, err } = await callE2dIn(
+        machine.directory,
+        'ctl',
+        '-backup-store',
+        store,
+        command,
+      );
       expect(out, err).toBe(`Backup Store: ${store}\n${output}`);
     }
     expect(Object.keys(control)).toEqual(['get', 'list-commands', 'list-backups']);
