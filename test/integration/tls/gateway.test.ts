@@ -2,17 +2,17 @@ import { readFileSync } from 'node:fs';
 import { copyFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { cacheDir, etcd34, etcd36 } from '../../support/etcd-versions.ts';
 import { type GatewayAccess, logIn, post, put } from '../../support/gateway-client.ts';
-import { runE2d } from '../../support/test-node.ts';
 
 /** The option of etcd itself, which e2d passes on whatever the certificate is. */
 const forced = '--etcd-extra-args=--enable-grpc-gateway=true';
 
-async function succeeds(result: ReturnType<typeof runE2d>) {
-  const { code, stderr } = await result;
-  expect(code, stderr).toBe(0);
+async function succeeds(result: ReturnType<typeof callE2d>) {
+  const { exit, err } = await result;
+  expect(exit, err).toBe(0);
 }
 
 /** One node with mutual TLS. It serves a certificate with a CN, until a test replaces that. */
@@ -29,7 +29,7 @@ function gatewayNode(version: string) {
     cert: readFileSync(at(`${name}.crt`)),
     key: readFileSync(at(`${name}.key`)),
   });
-  const e2d = (...args: string[]) => runE2d(...args, '--host', node.host, ...tls);
+  const e2d = (...args: string[]) => callE2d(...args, '--host', node.host, ...tls);
   const etcd = (...args: string[]) => e2d('etcd', ...args, '--data-dir', node.dataDir);
   const serve = async (name: string) => {
     for (const type of ['key', 'crt']) await copyFile(at(`${name}.${type}`), at(`served.${type}`));
@@ -42,8 +42,8 @@ function gatewayNode(version: string) {
   };
   beforeAll(async () => {
     const output = ['--hosts', node.host, '--output-dir', cluster.directory];
-    await succeeds(runE2d('pki', 'init', ...pair('ca')));
-    await succeeds(runE2d('pki', 'gencerts', '--grpc-gateway', ...pair('ca'), ...output));
+    await succeeds(callE2d('pki', 'init', ...pair('ca')));
+    await succeeds(callE2d('pki', 'gencerts', '--grpc-gateway', ...pair('ca'), ...output));
     // One certificate for everything is common. Here its CN is also the user of e2d.
     await serve('peer');
   });
@@ -62,7 +62,7 @@ describe.each([etcd34, etcd36])('the JSON gateway of etcd %s with mutual TLS', (
   test('authentication is refused while the gateway’s certificate has a CN', async () => {
     await restart(forced);
     expect(await put(as('client'), '/app/a')).toMatchObject({ status: 200 });
-    expect((await auth('enable')).stderr).toContain('n1 serves the JSON gateway');
+    expect((await auth('enable')).err).toContain('n1 serves the JSON gateway');
     expect(await warnings()).not.toContain('gateway');
   });
 
@@ -86,7 +86,7 @@ describe.each([etcd34, etcd36])('the JSON gateway of etcd %s with mutual TLS', (
     const from = node.log.length;
     node.start(...tls, '--grpc-gateway');
     await node.hasLogged(/Registered the CN/, 30_000, from);
-    expect((await auth('enable')).stderr).toContain('n1 serves the JSON gateway');
+    expect((await auth('enable')).err).toContain('n1 serves the JSON gateway');
   });
 
   test('with the certificates of gencerts, only a password grants rights', async () => {
@@ -96,7 +96,7 @@ describe.each([etcd34, etcd36])('the JSON gateway of etcd %s with mutual TLS', (
     await asAnyone('auth/role/grant', { name: 'app', perm });
     await asAnyone('auth/user/grant', { user: 'app', role: 'app' });
     await restart('--grpc-gateway');
-    await expect.poll(() => auth('enable')).toMatchObject({ code: 0 });
+    await expect.poll(() => auth('enable')).toMatchObject({ exit: 0 });
     const client = as('gateway-client');
     expect((await put(client, '/app/a')).text).toMatch(/user name is empty|permission denied/);
     expect((await post(client, 'auth/disable', {})).text).toContain('user name is empty');
@@ -110,13 +110,13 @@ describe.each([etcd34, etcd36])('the JSON gateway of etcd %s with mutual TLS', (
   if (version === etcd34) return;
 
   test('that still holds after a CA rotation', async () => {
-    await succeeds(runE2d('pki', 'init', '--name', 'new', ...pair('ca', 'new')));
+    await succeeds(callE2d('pki', 'init', '--name', 'new', ...pair('ca', 'new')));
     const keys = ['--old-ca-key', at('ca.key'), ...pair('new-ca', 'new')];
     const rotate = ['pki', 'rotate', '--data-dir', node.dataDir, ...keys];
     await succeeds(e2d(...rotate));
     await succeeds(e2d(...rotate, '--drop-old'));
     const issue = ['pki', 'issue', '--grpc-gateway', '--profile', 'client', '--name', 'app'];
-    await succeeds(runE2d(...issue, ...pair('ca', 'new'), '--output-dir', cluster.directory));
+    await succeeds(callE2d(...issue, ...pair('ca', 'new'), '--output-dir', cluster.directory));
     expect((await put(as('app'), '/app/a')).text).toMatch(/user name is empty|permission denied/);
     const app = await logIn(as('app'), 'app', 'secret');
     expect(await put(app, '/app/a')).toMatchObject({ status: 200 });
@@ -135,7 +135,7 @@ describe('the JSON gateway with TLS, if e2d logs in with a password', () => {
   };
   const enablesAgain = async (...more: string[]) => {
     await succeeds(etcd('auth', 'disable', ...login, ...more));
-    await expect.poll(() => etcd('auth', 'enable', ...login, ...more)).toMatchObject({ code: 0 });
+    await expect.poll(() => etcd('auth', 'enable', ...login, ...more)).toMatchObject({ exit: 0 });
   };
 
   test('--initial-auth leaves it off while its certificate has a CN', async () => {
@@ -150,7 +150,7 @@ describe('the JSON gateway with TLS, if e2d logs in with a password', () => {
     await enablesAgain(ignoringNames);
     await needsPassword(as('client'));
     const added = await etcd('user-add', 'app', '/app/', ...login, ignoringNames);
-    expect(added).toMatchObject({ code: 2, stderr: expect.stringContaining('--password-file') });
+    expect(added).toMatchObject({ exit: 2, err: expect.stringContaining('--password-file') });
   });
 
   test('with server TLS it is on by default, and needs only a password', async () => {
