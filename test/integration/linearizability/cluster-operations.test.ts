@@ -11,7 +11,7 @@ import { childEnvironment, type TestNode, testedE2d } from '../../support/test-n
 import { waitUntil } from '../../support/wait-until.ts';
 import { assertValidHistory, buildChecker, violationKinds } from './check-history.ts';
 import { corruptions } from './corruptions.ts';
-import { compact } from './etcd-requests.ts';
+import { compact, readLeased, revokeLease } from './etcd-requests.ts';
 import type { Operation } from './history.ts';
 import { Workload } from './workload.ts';
 
@@ -294,6 +294,17 @@ function lockIsFree({ gateway }: TestNode) {
   });
 }
 
+/** Ends the lease of a killed `e2d defrag` early, provided that it would expire in time anyway. */
+function expireDefragLock({ endpoint }: TestNode) {
+  return until('the lock of the killed command has expired', async () => {
+    const lock = await readLeased(endpoint, lockKey);
+    if (lock === null || JSON.parse(lock.value).change !== 'defragment') return true;
+    expect(lock.ttlMs).toBeLessThan(deadlineMs);
+    await revokeLease(endpoint, lock.leaseId);
+    return true;
+  });
+}
+
 test('client guarantees hold while members are defragmented', () =>
   withClients(async () => {
     const [first] = await healthyVoters(3);
@@ -323,6 +334,7 @@ test('client guarantees hold while members are defragmented', () =>
     victim.start();
 
     await healthyVoters(3);
+    await expireDefragLock(first!);
     await lockIsFree(first!);
     const result = await first!.run(...defrag, '--json');
     expect(result, result.stderr).toMatchObject({ code: 0 });

@@ -10,12 +10,14 @@ interface KeyValue {
   readonly key: string;
   readonly value?: string;
   readonly mod_revision: string;
+  readonly lease?: string;
 }
 
 interface Response {
   readonly header: { readonly revision: string };
   readonly kvs?: KeyValue[];
   readonly succeeded?: boolean;
+  readonly grantedTTL?: string;
   readonly responses?: { readonly response_range?: { readonly kvs?: KeyValue[] } }[];
 }
 
@@ -83,6 +85,20 @@ export function send(connection: Connection, request: Request): Promise<Result> 
 export async function compact(endpoint: string, revision: number): Promise<void> {
   const connection = { endpoint, agent: false, signal: AbortSignal.timeout(60_000) } as const;
   await call(connection, 'kv/compaction', { revision, physical: true });
+}
+
+/** Returns a key's value and lease, or null if the key does not exist or has no lease. */
+export async function readLeased(endpoint: string, key: string) {
+  const connection = { endpoint, agent: false, signal: AbortSignal.timeout(60_000) } as const;
+  const [pair] = (await call(connection, 'kv/range', { key: encode(key) })).kvs ?? [];
+  if (pair?.lease === undefined) return null;
+  const { grantedTTL } = await call(connection, 'lease/timetolive', { ID: pair.lease });
+  return { value: decode(pair.value), leaseId: pair.lease, ttlMs: Number(grantedTTL ?? 0) * 1_000 };
+}
+
+export async function revokeLease(endpoint: string, leaseId: string): Promise<void> {
+  const connection = { endpoint, agent: false, signal: AbortSignal.timeout(60_000) } as const;
+  await call(connection, 'lease/revoke', { ID: leaseId });
 }
 
 /** Yields the events of all keys under `directory`, unfiltered, until the watch breaks. */
