@@ -5,7 +5,7 @@ const slowest = [
   'docs/printed-lines',
   'lifecycle/version-walks',
   'simulation/corpus',
-  'tls/whole-life',
+  'tls/company-setup',
   'linearizability/cluster-operations',
   'adoption/same-settings',
   'recovery/remedies',
