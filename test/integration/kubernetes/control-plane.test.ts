@@ -110,11 +110,11 @@ async function hasRecordedMembers(): Promise<void> {
 }
 
 describe.skipIf(!hasKubernetes)('a running control plane', () => {
-  test(
-    'gets a deleted namespace back with one command, and keeps it',
-    () => recoverNamespace(plane),
-    400_000,
-  );
+  let expectNamespaceKept: () => Promise<void>;
+
+  test('gets a deleted namespace back with one command', async () => {
+    expectNamespaceKept = await recoverNamespace(plane);
+  }, 400_000);
 
   test(
     'gets owner chains with encrypted Secrets back, or reports what the garbage collector removed',
@@ -123,6 +123,8 @@ describe.skipIf(!hasKubernetes)('a running control plane', () => {
   );
 
   test('has its objects read and restored by the names of kubectl', () => useObjectNames(plane));
+
+  test('has kept the restored namespace meanwhile', () => expectNamespaceKept());
 
   test('loses no object and keeps serving when the etcd leader loses its disk', async () => {
     const { api, cluster, apiServer } = plane;

@@ -61,8 +61,11 @@ const secret = named('v1', 'Secret', { data: { password: 'c2VjcmV0' } });
 const phaseOf = (object: KubernetesObject | null) =>
   z.object({ status: z.object({ phase: z.string() }) }).safeParse(object).data?.status.phase;
 
-/** Fills a namespace, deletes it, restores it, and checks that the controllers keep it. */
-export async function recoverNamespace(plane: ControlPlane): Promise<void> {
+/**
+ * Fills a namespace, deletes it and restores it. The returned function checks that the controllers
+ * have kept it. That waits out `observationMs`, so do other work first.
+ */
+export async function recoverNamespace(plane: ControlPlane): Promise<() => Promise<void>> {
   const { api } = plane;
   await plane.createNamespace(namespace);
   for (const manifest of [definition, volume, ...contents]) await api.apply(manifest);
@@ -90,9 +93,13 @@ export async function recoverNamespace(plane: ControlPlane): Promise<void> {
   expect(err).toMatch(/Kubernetes recreates.*\n( {2}.*\n)* {2}\/registry\/pods\/recovery\//);
   expect(err).toContain('node ports');
 
-  await Promise.all([isRunning(plane), sleep(observationMs)]);
-  expect(await stateOf(plane)).toEqual(before);
-  expect(phaseOf(await api.get(claim))).toBe('Bound');
+  const observed = sleep(observationMs);
+  await isRunning(plane);
+  return async () => {
+    await observed;
+    expect(await stateOf(plane)).toEqual(before);
+    expect(phaseOf(await api.get(claim))).toBe('Bound');
+  };
 }
 
 async function isRunning(plane: ControlPlane): Promise<void> {

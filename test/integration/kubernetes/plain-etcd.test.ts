@@ -13,10 +13,11 @@ test.skipIf(!hasKubernetes)(
     const plane = new ControlPlane({ hasPlainEtcd: true });
     onTestFinished(() => plane.destroy());
     await plane.start();
-    await recoverNamespace(plane);
+    const expectNamespaceKept = await recoverNamespace(plane);
     await findWriters(plane);
     await explainUsage(plane);
     await warnsOfSecrets(plane);
+    await expectNamespaceKept();
   },
   600_000,
 );
