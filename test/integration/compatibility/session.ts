@@ -3,11 +3,12 @@ import { request as httpsRequest } from 'node:https';
 import { dirname, join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
+import { findCommand } from '../../../src/cli/run-cli.ts';
 import { TestCluster } from '../../support/cluster.ts';
-import { testedE2d } from '../../support/test-node.ts';
+import { type Output, testedE2d } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { readFixture } from '../../unit/compatibility/releases.ts';
-import { deadlineMs, exchange, requestLocalNode, runProgram } from './clients.ts';
+import { callE2dIn, deadlineMs, exchange, requestLocalNode, runProgram } from './clients.ts';
 import { type Fields, jsonFields, metricFields } from './fields.ts';
 
 /** The result of a request. `status` is an exit code or an HTTP status, and 0 for the admin API. */
@@ -37,6 +38,7 @@ export class Session {
   readonly #directory: string;
   readonly #host: string;
   readonly #variables: Record<string, string> = {};
+  readonly #succeeded = new Set<unknown>();
 
   constructor(program = testedE2d) {
     const flags = ['--config', 'e2d.yaml'];
@@ -90,10 +92,7 @@ export class Session {
     if (kind === 'log') return { status: 0, body: this.#node.log.match(/^\{.*\}$/gm)!.join('\n') };
     if (kind === 'GET' || kind === 'POST') return this.#http(kind, rest);
     if (kind === 'socket' || kind === 'remote') return this.#admin(kind, JSON.parse(rest));
-    const { code, stdout, stderr } = await runProgram(
-      [...this.#program, ...words],
-      this.#directory,
-    );
+    const { code, stdout, stderr } = await this.#run(words);
     // The node restore-tests its first snapshot, and two results for one snapshot in the same
     // second collide. So later requests use the snapshot that the session saved.
     if (code === 0 && rest.startsWith('snapshot save') && !rest.includes('--output')) {
@@ -108,6 +107,18 @@ export class Session {
 
   destroy(): Promise<void> {
     return this.#cluster.destroy();
+  }
+
+  /** A process is expensive, so a command that has succeeded as one is then called directly. */
+  async #run(args: string[]): Promise<Output> {
+    const command = findCommand(args);
+    if (this.#program === testedE2d && this.#succeeded.has(command)) {
+      const { exit, out, err } = await callE2dIn(this.#directory, ...args);
+      return { code: exit, stdout: out, stderr: err };
+    }
+    const output = await runProgram([...this.#program, ...args], this.#directory);
+    if (output.code === 0) this.#succeeded.add(command);
+    return output;
   }
 
   /** Gives the backup commands a change to find, and the `db` commands a namespace. */
