@@ -72,7 +72,6 @@ export const damages = {
     rewrite(directory, 'e2d.json', (bytes) =>
       Buffer.from(String(bytes).replace(/"etcdVersion":\s*"[^"]+"/, '"etcdVersion": "9.9.0"')),
     ),
-  empty: (directory: string) => rewrite(directory, 'etcd.backup.gz', () => Buffer.alloc(0)),
   'without its record': (directory: string) =>
     rewrite(directory, 'e2d.json', () => Buffer.from('{}')),
 } as const;

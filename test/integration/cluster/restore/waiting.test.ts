@@ -103,34 +103,31 @@ describe('with empty disks and no snapshot that can be restored automatically', 
     await expectRestored(cluster, shelf, library.newer);
   });
 
-  test.each([1, 3])(
-    'restore policy manual, %i nodes: e2d waits for the restore command (S4)',
-    async (size) => {
-      const { shelf } = copyOf(library);
-      const cluster = startCluster(shelf, size, ['--restore-policy', 'manual']);
-      await cluster.node(0).hasLogged(/restore policy is manual/, 30_000);
-      const waiting = await expectWaiting(cluster, 'S4');
-      expect(waiting?.command).toContain('e2d restore');
-      const { dataDir } = cluster.node(0);
-      const { id } = library.older.snapshot;
-      const approved = await runE2d(
-        ...['restore', id, '--yes', '--lineage', library.lineage, '--data-dir', dataDir],
-        ...longTimeoutFlags,
-        ...shelf.flags.slice(0, 2),
-      );
-      expect(approved, approved.stderr).toMatchObject({ code: 0 });
-      await expectRestored(cluster, shelf, library.older);
-      // The history that the operator discarded must not count as a second lineage to choose from.
-      await Promise.all(cluster.nodes.map((node) => node.killBoth()));
-      await Promise.all(cluster.nodes.map((node) => node.loseDisk()));
-      cluster.start();
-      expect((await expectWaiting(cluster, 'S4'))?.sentence).toContain('restore policy is manual');
-    },
-  );
+  test('restore policy manual: three nodes wait for the restore command (S4)', async () => {
+    const { shelf } = copyOf(library);
+    const cluster = startCluster(shelf, 3, ['--restore-policy', 'manual']);
+    await cluster.node(0).hasLogged(/restore policy is manual/, 30_000);
+    const waiting = await expectWaiting(cluster, 'S4');
+    expect(waiting?.command).toContain('e2d restore');
+    const { dataDir } = cluster.node(0);
+    const { id } = library.older.snapshot;
+    const approved = await runE2d(
+      ...['restore', id, '--yes', '--lineage', library.lineage, '--data-dir', dataDir],
+      ...longTimeoutFlags,
+      ...shelf.flags.slice(0, 2),
+    );
+    expect(approved, approved.stderr).toMatchObject({ code: 0 });
+    await expectRestored(cluster, shelf, library.older);
+    // The history that the operator discarded must not count as a second lineage to choose from.
+    await Promise.all(cluster.nodes.map((node) => node.killBoth()));
+    await Promise.all(cluster.nodes.map((node) => node.loseDisk()));
+    cluster.start();
+    expect((await expectWaiting(cluster, 'S4'))?.sentence).toContain('restore policy is manual');
+  });
 
   test('a drill restored alongside a live cluster is never mistaken for that cluster', async () => {
     const { directory, shelf } = copyOf(library, [library.older]);
-    const cluster = startCluster(shelf, 3, ['--restore-policy', 'manual']);
+    const cluster = startCluster(shelf, 1, ['--restore-policy', 'manual']);
     await expectWaiting(cluster, 'S4');
     const { dataDir } = cluster.node(0);
     const approved = await runE2d(
@@ -141,13 +138,14 @@ describe('with empty disks and no snapshot that can be restored automatically', 
     const later = copyOf(library, [library.newer]);
     cpSync(later.directory, directory, { recursive: true });
     await expectRestored(cluster, shelf, library.older);
-    await Promise.all(cluster.nodes.map((node) => node.killBoth()));
-    await Promise.all(cluster.nodes.map((node) => node.loseDisk()));
-    // Delete the machines' own records, which would tell them that they belong to the drill.
-    for (const { dataDir } of cluster.nodes)
-      rmSync(join(dataDir, '../machine'), { recursive: true, force: true });
+    await cluster.node(0).killBoth();
+    await cluster.node(0).loseDisk();
+    // Delete the machine's own records, which would tell it that it belongs to the drill.
+    rmSync(join(dataDir, '../machine'), { recursive: true, force: true });
     cluster.start();
-    expect((await expectWaiting(cluster, 'S6'))?.sentence).toContain('several lineages');
+    const waiting = await expectWaiting(cluster, 'S6');
+    expect(waiting?.sentence).toContain('several lineages');
+    expect(waiting?.command).toContain('e2d restore ID');
   });
 
   test('a new machine waits for an operator, because the old one may only be powered off (S2)', async () => {
@@ -155,17 +153,6 @@ describe('with empty disks and no snapshot that can be restored automatically', 
     const waiting = await expectWaiting(startCluster(testStoreAt(directory, directory, [])), 'S2');
     expect(waiting?.sentence).toContain('may still have data');
     expect(waiting?.command).toContain('e2d restore latest');
-  });
-
-  test('snapshots of two lineages: e2d asks which one to restore (S6)', async () => {
-    const { directory, shelf } = copyOf(library);
-    const otherLibrary = await makeSnapshotLibrary();
-    onTestFinished(otherLibrary.remove);
-    const other = copyOf(otherLibrary, [otherLibrary.older]);
-    cpSync(other.directory, directory, { recursive: true });
-    const waiting = await expectWaiting(startCluster(shelf), 'S6');
-    expect(waiting?.sentence).toContain('several lineages');
-    expect(waiting?.command).toContain('e2d restore ID');
   });
 
   /** Starts a node whose only snapshot is damaged, and checks that it waits. */
@@ -195,7 +182,7 @@ describe('with empty disks and no snapshot that can be restored automatically', 
 
   // A short file may still be being copied, and a newer etcd can open its own snapshot. Falling
   // back automatically would discard writes that are not known to be lost.
-  const uncertainDamages: readonly Damage[] = ['truncated', 'empty', 'of a newer etcd'];
+  const uncertainDamages: readonly Damage[] = ['truncated', 'of a newer etcd'];
   const certainDamages = (Object.keys(damages) as Damage[]).filter(
     (damage) => !uncertainDamages.includes(damage),
   );

@@ -89,6 +89,12 @@ test.each([
   },
 );
 
+test('S1: a newer snapshot whose stored file is empty is in doubt', () => {
+  const empty = buildEntry({ revision: 200, storedBytes: 0 });
+  expect(selectCandidates([empty, intact]).inDoubt).toMatchObject([{ id: empty.id }]);
+  expect(selectCandidates([empty]).candidates).toEqual([]);
+});
+
 describe('the etcd version', () => {
   test.each(['3.6.20', '3.5.1', '3.6.0-rc.1', 'v3.6.2', '3.6'])(
     '%s does not count as newer',
