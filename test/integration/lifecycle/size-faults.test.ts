@@ -79,12 +79,30 @@ describe('S25: the cluster grows from one member to five and back without losing
     await expectNothingLost(cluster, witnesses, await nodesInCluster());
   }
 
+  /** Loses a machine permanently on the way from three members to five, and starts another. */
+  async function growWhileMachineIsLost(): Promise<void> {
+    await requestSize(5);
+    await waitUntilHalfwayTo(5);
+    const leader = await cluster.leader();
+    const lost = (await nodesInCluster()).find((node) => node !== leader) ?? leader;
+    await lost.killBoth();
+    await lost.loseDisk();
+    cluster.addNode({ size: 5, flags: ['--bootstrap-addrs', `${leader.host}:7980`] }).start();
+    await waitUntil(async () => !(await nodesInCluster()).includes(lost), {
+      what: 'the lost member is removed',
+      withinMs: 120_000,
+      explain: () => cluster.explain(),
+    });
+    await waitForMembers(5);
+    await expectNothingLost(cluster, witnesses, await nodesInCluster());
+  }
+
   test(
-    'the leader’s e2d is killed at every third step',
+    'the leader’s e2d is killed at every third step, and a lost machine is replaced',
     async () => {
       await start();
       let [steps, kills, before] = [0, 0, 2];
-      for (const size of [3, 5, 3, 1]) {
+      const resizeWithKills = async (size: number) => {
         await requestSize(size);
         const isReached = async () => {
           const now = await members();
@@ -102,32 +120,12 @@ describe('S25: the cluster grows from one member to five and back without losing
         const what = `there are ${size} members`;
         await waitUntil(isReached, { what, withinMs: 120_000, explain: () => cluster.explain() });
         await expectNothingLost(cluster, witnesses, await nodesInCluster());
-      }
-      expect(kills).toBeGreaterThanOrEqual(4);
-    },
-    tenMinutesMs,
-  );
-
-  test(
-    'a machine is lost permanently and another one replaces it',
-    async () => {
-      await start();
+      };
+      for (const size of [3, 5, 3]) await resizeWithKills(size);
+      await growWhileMachineIsLost();
       await resizeTo(3);
-      await requestSize(5);
-      await waitUntilHalfwayTo(5);
-      const leader = await cluster.leader();
-      const lost = (await nodesInCluster()).find((node) => node !== leader) ?? leader;
-      await lost.killBoth();
-      await lost.loseDisk();
-      cluster.addNode({ size: 5, flags: ['--bootstrap-addrs', `${leader.host}:7980`] }).start();
-      await waitUntil(async () => !(await nodesInCluster()).includes(lost), {
-        what: 'the lost member is removed',
-        withinMs: 120_000,
-        explain: () => cluster.explain(),
-      });
-      await waitForMembers(5);
-      await expectNothingLost(cluster, witnesses, await nodesInCluster());
-      for (const size of [3, 1]) await resizeTo(size);
+      await resizeWithKills(1);
+      expect(kills).toBeGreaterThanOrEqual(4);
     },
     tenMinutesMs,
   );
