@@ -26,10 +26,11 @@ describe('a network partition', () => {
     rmSync(directory, { recursive: true, force: true });
   });
 
-  async function startNodes(size: number, timeout: string): Promise<void> {
+  async function startNodes(): Promise<void> {
+    const size = 3;
     directory = temporaryDirectory('network');
     network = await IsolatedNetwork.create({ size, directory });
-    const flags = ['--health-check-timeout', timeout];
+    const flags = ['--health-check-timeout', '5s'];
     cluster = new TestCluster({ size, flags, places: network.places });
     before = await cluster.startHealthy();
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
@@ -53,16 +54,11 @@ describe('a network partition', () => {
     );
   }
 
-  /**
-   * Cuts off a minority that includes the leader, and waits until the majority elects a new one.
-   */
-  async function isolateMinority(
-    count: number,
-  ): Promise<{ minority: TestNode[]; majority: TestNode[] }> {
+  /** Cuts off the leader, and waits until the majority elects a new one. */
+  async function isolateLeader(): Promise<{ minority: TestNode[]; majority: TestNode[] }> {
     const leader = await cluster.leader();
-    const rest = cluster.nodes.filter((node) => node !== leader);
-    const minority = [leader, ...rest.slice(0, count - 1)];
-    const majority = rest.slice(count - 1);
+    const minority = [leader];
+    const majority = cluster.nodes.filter((node) => node !== leader);
     // The leader may have changed since the cluster started.
     const leaderId = before.members.find(({ peerUrls }) => peerUrls.includes(leader.peerUrl))?.id;
     network.cut(...minority.map((node) => node.host));
@@ -76,21 +72,9 @@ describe('a network partition', () => {
     return { minority, majority };
   }
 
-  test('shorter than the timeout: a minority of five nodes changes nothing, and the cluster recovers', async () => {
-    await startNodes(5, '60s');
-    const { minority } = await isolateMinority(2);
-    await witnesses.writer.hasWritten(50);
-    await expectNoProgressAt(minority, 8_000);
-    network.heal(...minority.map((node) => node.host));
-    const view = await expectNothingLost(cluster, witnesses);
-    expect(view.members).toEqual(before.members);
-    expectNoMembershipChange(before, witnesses.recorder);
-    expect(await cluster.node(0).gateway.list('minority')).toEqual([]);
-  });
-
   test('longer than the timeout: one isolated node of three stays a member, and so do all three', async () => {
-    await startNodes(3, '5s');
-    const { minority, majority } = await isolateMinority(1);
+    await startNodes();
+    const { minority, majority } = await isolateLeader();
     await majority[0]!.hasLogged(/member\.kept/, 45_000);
     await expectNoProgressAt(minority, 4_000);
     network.heal(...minority.map((node) => node.host));

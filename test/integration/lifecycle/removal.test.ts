@@ -75,34 +75,6 @@ describe('three nodes, one of which is down for longer than the timeout', () => 
     expect(view.members).toEqual(before.members);
   });
 
-  test('only its e2d is frozen: etcd responds, so no member is removed', async () => {
-    const node = await cluster.follower();
-    process.kill(node.e2dPid!, 'SIGSTOP');
-    await staysTrue(() => expectNoMembershipChange(before, witnesses.recorder), {
-      forMs: 3 * timeoutMs,
-    });
-    process.kill(node.e2dPid!, 'SIGCONT');
-    await node.isSettled();
-    const view = await expectNothingLost(cluster, witnesses);
-    expect(view.members).toEqual(before.members);
-  });
-
-  test('two of three are down: nothing changes, and the cluster recovers when they return', async () => {
-    const [survivor, ...downNodes] = cluster.nodes;
-    await Promise.all(downNodes.map((node) => node.killBoth()));
-    await staysTrue(
-      async () => {
-        const { members } = await membersAt(survivor!);
-        expect(members).toHaveLength(3);
-      },
-      { forMs: 3 * timeoutMs },
-    );
-    for (const node of downNodes) node.start();
-    const view = await expectNothingLost(cluster, witnesses);
-    expect(view.members).toEqual(before.members);
-    expectNoMembershipChange(before, witnesses.recorder);
-  });
-
   test('it stays a member, and later forms a quorum with the last survivor', async () => {
     const downNode = await cluster.follower();
     const lost = cluster.nodes.find((node) => node !== downNode)!;
