@@ -38,6 +38,7 @@ export function usePageFixture(start: () => Promise<readonly ScriptedNode[]>) {
   let browser: Browser | null = null;
   let skipReason = '';
   let state: TestState = { nodes: [], served: null, opened: null };
+  let isShared = false;
 
   beforeAll(async () => {
     const launched = await launchBrowser();
@@ -47,20 +48,33 @@ export function usePageFixture(start: () => Promise<readonly ScriptedNode[]>) {
   afterAll(() => browser?.close());
 
   beforeEach(async (context) => {
-    state = { nodes: [], served: null, opened: null };
     if (browser === null) return context.skip(skipReason);
+    if (state.served !== null) return;
     state.nodes = await start();
     state.served = await serve(nodeAt(0).ask, 0, {
       readRanges: async () => rangesWithGap,
       askCertificates: async () => [certificate],
     });
   });
-  afterEach(async () => {
-    await state.opened?.close();
-    await state.served?.end();
-    for (const node of state.nodes) await node.stop();
-  });
+  afterEach(() => (isShared ? undefined : stop()));
 
+  async function stop(): Promise<void> {
+    const ended = state;
+    state = { nodes: [], served: null, opened: null };
+    await ended.opened?.close();
+    await ended.served?.end();
+    for (const node of ended.nodes) await node.stop();
+  }
+  /** Lets a suite's tests use the same nodes and page in turn. Loading one takes seconds of CPU. */
+  function sharePage(): void {
+    beforeAll(() => {
+      isShared = true;
+    });
+    afterAll(() => {
+      isShared = false;
+      return stop();
+    });
+  }
   function nodeAt(index: number): ScriptedNode {
     const node = state.nodes[index];
     if (node === undefined) throw new Error(`this test has no node ${index}`);
@@ -72,6 +86,7 @@ export function usePageFixture(start: () => Promise<readonly ScriptedNode[]>) {
   }
   async function open(options: BrowserContextOptions = {}): Promise<Page> {
     if (browser === null || state.served === null) throw new Error('there is no browser');
+    if (state.opened !== null) return state.opened.page;
     state.opened = await openPage(browser, state.served, options);
     const { page, complaints } = state.opened;
     await page
@@ -83,5 +98,5 @@ export function usePageFixture(start: () => Promise<readonly ScriptedNode[]>) {
       });
     return page;
   }
-  return { nodeAt, open, opened };
+  return { nodeAt, open, opened, sharePage };
 }

@@ -5,7 +5,7 @@ import { pauseTimers, readText } from './open-page.ts';
 import { usePageFixture } from './page-of-nodes.ts';
 import { ScriptedNode } from './scripted-node.ts';
 
-const { nodeAt, open, opened } = usePageFixture(async () => [
+const { nodeAt, open, opened, sharePage } = usePageFixture(async () => [
   (await ScriptedNode.start()).prepare(),
 ]);
 
@@ -15,7 +15,9 @@ const activeIn = (diagram: string, inside = diagram) =>
     .page.locator(`figure[data-picture="${diagram}"] g.active[data-state^="${inside}."]`)
     .evaluateAll((groups) => groups.map((group) => group.getAttribute('data-state')));
 
-describe('the live node', () => {
+describe('a live node that is starting etcd', () => {
+  sharePage();
+
   test('is shown as a diagram and as text', async () => {
     const page = await open();
     expect(await page.title()).toBe('a · e2d inspect');
@@ -30,17 +32,32 @@ describe('the live node', () => {
     expect(opened().complaints).toEqual([]);
   });
 
-  test('shows names and reasons as text, whatever they contain', async () => {
-    const name = Object.values(awkwardTexts).join();
-    const members = degraded.members.map((member) => ({ ...member, name }));
-    const waitingFor = { rule: null, sentence: `a ${name}`, command: `e2d ${name}` };
-    nodeAt(0).statusChanges = { members, leader: name, waitingFor, warnings: [`b ${name}`] };
+  test('is shown although requests fail while the page loads', async () => {
     const page = await open();
-    await expect.poll(() => page.locator('#members').textContent()).toContain(name);
-    const shown = await page.locator('main').textContent();
-    for (const start of [' ', 'e2d ']) expect(shown).toContain(`${start}${name}`);
-    expect(await page.locator('img, main b').count()).toBe(0);
-    expect(opened().complaints).toEqual([]);
+    for (const file of ['chart.json', 'member.svg', 'live']) {
+      await page.route(`**/${file}`, (route) => route.abort('connectionreset'), { times: 1 });
+    }
+    await page.reload();
+    await page.getByText('Live', { exact: true }).waitFor();
+    expect(
+      opened()
+        .complaints.join()
+        .match(/ERR_CONNECTION_RESET/g),
+    ).toHaveLength(3);
+    expect(await activeIn('member')).toContain('member.active.etcd.launching');
+    expect((await text('problem')).trim()).toBe('');
+  });
+
+  test('is shown as unreachable and then recovers', async () => {
+    const page = await open();
+    await nodeAt(0).fallSilent();
+    await page.getByText('Unreachable', { exact: true }).waitFor();
+    expect(await text('problem')).toMatch(/the control socket \S+ does not exist/);
+    expect(await page.locator('#glance').getAttribute('data-health')).toBe('unknown');
+    expect(await text('glance')).toMatch(/This node is unreachable\. Last report: [\d:.]+/);
+    await nodeAt(0).answer();
+    await page.getByText('Live', { exact: true }).waitFor();
+    expect((await text('problem')).trim()).toBe('');
   });
 
   test('lets the user select a single chart, including an inactive one', async () => {
@@ -53,6 +70,21 @@ describe('the live node', () => {
     expect(await visibleDiagrams()).not.toContain('join');
     await page.getByRole('combobox', { name: 'Diagram' }).selectOption({ label: 'join' });
     expect(await visibleDiagrams()).toEqual(['join']);
+  });
+});
+
+describe('the live node', () => {
+  test('shows names and reasons as text, whatever they contain', async () => {
+    const name = Object.values(awkwardTexts).join();
+    const members = degraded.members.map((member) => ({ ...member, name }));
+    const waitingFor = { rule: null, sentence: `a ${name}`, command: `e2d ${name}` };
+    nodeAt(0).statusChanges = { members, leader: name, waitingFor, warnings: [`b ${name}`] };
+    const page = await open();
+    await expect.poll(() => page.locator('#members').textContent()).toContain(name);
+    const shown = await page.locator('main').textContent();
+    for (const start of [' ', 'e2d ']) expect(shown).toContain(`${start}${name}`);
+    expect(await page.locator('img, main b').count()).toBe(0);
+    expect(opened().complaints).toEqual([]);
   });
 
   test('highlights and announces each transition', async () => {
@@ -149,37 +181,11 @@ describe('the live node', () => {
     expect(before).toBeGreaterThan(1);
     await expect.poll(secondsLeft).toBeLessThan(before);
   });
-
-  test('is shown although requests fail while the page loads', async () => {
-    const page = await open();
-    for (const file of ['chart.json', 'member.svg', 'live']) {
-      await page.route(`**/${file}`, (route) => route.abort('connectionreset'), { times: 1 });
-    }
-    await page.reload();
-    await page.getByText('Live', { exact: true }).waitFor();
-    expect(
-      opened()
-        .complaints.join()
-        .match(/ERR_CONNECTION_RESET/g),
-    ).toHaveLength(3);
-    expect(await activeIn('member')).toContain('member.active.etcd.launching');
-    expect((await text('problem')).trim()).toBe('');
-  });
-
-  test('is shown as unreachable and then recovers', async () => {
-    const page = await open();
-    await nodeAt(0).fallSilent();
-    await page.getByText('Unreachable', { exact: true }).waitFor();
-    expect(await text('problem')).toMatch(/the control socket \S+ does not exist/);
-    expect(await page.locator('#glance').getAttribute('data-health')).toBe('unknown');
-    expect(await text('glance')).toMatch(/This node is unreachable\. Last report: [\d:.]+/);
-    await nodeAt(0).answer();
-    await page.getByText('Live', { exact: true }).waitFor();
-    expect((await text('problem')).trim()).toBe('');
-  });
 });
 
 describe('the recent history', () => {
+  sharePage();
+
   test('can be browsed with the slider, and left with "Back to live"', async () => {
     nodeAt(0).becomeHealthy();
     const page = await open();
@@ -204,7 +210,6 @@ describe('the recent history', () => {
   });
 
   test('lists steps that the user can jump to', async () => {
-    nodeAt(0).becomeHealthy();
     const page = await open();
     await page.getByRole('button', { name: /done: prepare/ }).click();
     expect(await readText(page, '#steps [aria-current="step"]')).toContain('S9');

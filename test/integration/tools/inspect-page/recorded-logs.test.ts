@@ -6,14 +6,18 @@ import { readText } from './open-page.ts';
 import { usePageFixture } from './page-of-nodes.ts';
 import { ScriptedNode } from './scripted-node.ts';
 
-const { nodeAt, open, opened } = usePageFixture(async () => {
+const { nodeAt, open, opened, sharePage } = usePageFixture(async () => {
   const nodes = [await ScriptedNode.start('a'), await ScriptedNode.start('b')];
   for (const node of nodes) node.prepare().becomeHealthy();
   nodes[1]?.loseQuorum();
   return nodes;
 });
+sharePage();
 beforeEach(async () => {
-  await open();
+  const page = await open();
+  const backToLive = page.getByRole('button', { name: 'Back to live' });
+  if (await backToLive.isEnabled()) await backToLive.click();
+  await page.getByText('Live', { exact: true }).waitFor();
 });
 
 interface DroppedFile {
