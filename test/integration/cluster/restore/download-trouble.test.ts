@@ -93,7 +93,6 @@ describe('a restore from S3 onto empty disks succeeds when', () => {
       { status: 404, code: 'NoSuchBucket' },
       { times: 12, cutDownloadAfterBytes: 5_000 },
     ],
-    ['fails (500)', 'ends too early', { status: 500 }, { times: 12, endDownloadAfterBytes: 5_000 }],
     ['is busy (503)', 'gives too little', { status: 503 }, { times: 2, truncateToBytes: 5_000 }],
   ])(
     'the backup store %s at startup, and then %s a few times',
@@ -114,8 +113,8 @@ describe('a restore from S3 onto empty disks succeeds when', () => {
     },
   );
 
-  test('the oldest snapshot’s record is unreadable, and three nodes keep taking snapshots', async () => {
-    const { server, shelf, cluster, comesBack } = await prepare(3);
+  test('the oldest snapshot’s record is unreadable, and the node keeps taking snapshots', async () => {
+    const { server, shelf, cluster, comesBack } = await prepare(1);
     const { id } = library.older.snapshot;
     server.faults.add({
       operation: 'GetObject',

@@ -59,21 +59,13 @@ async function expectRestoredFrom(shelf: BackupStoreView, size: number, pairs: r
 }
 
 describe('a snapshot of the first e2d is restored onto empty disks and left unchanged', () => {
-  test.each([
-    { name: 'encrypted', size: 1, flags: ['--snapshot-encryption'] },
-    { name: 'gzip', size: 3, flags: ['--snapshot-compression'] },
-    { name: 'plain', size: 1, flags: [] },
-  ])('$name, from a file, into a cluster of $size', async ({ name, size, flags }) => {
+  test('encrypted, from a file, into one node', async () => {
     const { directory, remove } = fileTestStore();
     onTestFinished(remove);
     const file = join(directory, 'etcd.snapshot');
-    copyFileSync(new URL(name, fixtures), file);
-    const keys = name === 'encrypted' ? ['--ca-key', writeCaKey(directory)] : [];
-    await expectRestoredFrom(
-      testStoreAt(directory, file, [...flags, ...keys]),
-      size,
-      pairsOf(name),
-    );
+    copyFileSync(new URL('encrypted', fixtures), file);
+    const keys = ['--snapshot-encryption', '--ca-key', writeCaKey(directory)];
+    await expectRestoredFrom(testStoreAt(directory, file, keys), 1, pairsOf('encrypted'));
   });
 
   test('S34: with encryption on, an unencrypted one needs an operator', async () => {
@@ -101,11 +93,11 @@ describe('a snapshot of the first e2d is restored onto empty disks and left unch
     expect((await shelf.hasSnapshot(0)).encryptionKeyId).not.toBeNull();
   });
 
-  test('from a single object in a bucket', async () => {
-    const { server, shelf } = await s3TestStore();
+  test('compressed, from a single object in a bucket, into three nodes', async () => {
+    const { server, shelf } = await s3TestStore(['--snapshot-compression']);
     onTestFinished(() => server.close());
     await writeGoSnapshot(server, readFileSync(new URL('gzip', fixtures)));
-    await expectRestoredFrom(shelf, 1, pairsOf('gzip'));
+    await expectRestoredFrom(shelf, 3, pairsOf('gzip'));
   });
 });
 
