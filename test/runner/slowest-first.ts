@@ -5,7 +5,7 @@ const slowest = [
   'docs/printed-lines',
   'lifecycle/version-walks',
   'simulation/corpus',
-  'tls/company-setup',
+  'tls/whole-life',
   'linearizability/cluster-operations',
   'adoption/same-settings',
   'recovery/remedies',

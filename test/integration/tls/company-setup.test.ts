@@ -34,22 +34,8 @@ async function expectSetupKept(): Promise<void> {
   expect(await life.authStatus()).toContain('Authentication is enabled.');
 }
 
-test('the path bootstrap-new works', async () => {
-  expect(await life.pathsTakenIn(() => life.bootstraps())).toContain('bootstrap-new');
-  await expectSetupKept();
-});
-
 test.for([
-  ['a kill of every e2d', () => life.adopts()],
-  ['a kill of the leader’s etcd', () => life.survivesKillOfEtcd()],
-  ['the loss of a follower’s disk', () => life.replacesLostDisk('follower')],
-  ['a graceful restart', () => life.restarts()],
-] as const)('the cluster survives %s', async ([, runAndCheck]) => {
-  await runAndCheck();
-  await expectSetupKept();
-});
-
-test.for([
+  ['bootstrap-new', () => life.bootstraps()],
   ['restart-existing', () => life.survivesLossOfPower()],
   ['remove-dead-then-rejoin', () => life.replacesLostDisk('leader')],
   ['join', () => life.replacesLostNode()],
