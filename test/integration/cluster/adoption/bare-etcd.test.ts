@@ -6,14 +6,13 @@ import {
   expectNoMembershipChange,
   expectNothingLost,
 } from '../../../support/cluster-assertions.ts';
-import { cacheDir, etcd34, etcd36 } from '../../../support/etcd-versions.ts';
+import { cacheDir, etcd34, etcd35, etcd36 } from '../../../support/etcd-versions.ts';
 import type { HealthyView } from '../../../support/healthy-view.ts';
 import { startPlainEtcd } from '../../../support/plain-etcd.ts';
 import { runE2d, type TestNode } from '../../../support/test-node.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 
-/** The default etcd stands for 3.5. `operations.test.ts` adopts its newest patch release. */
-const versions = [etcd34, etcd36].map((version) => join(cacheDir, version));
+const versions = [etcd34, etcd35, etcd36].map((version) => join(cacheDir, version));
 const binDirs = [`${process.env['E2D_ETCD_BIN_DIR']}`, ...versions];
 
 /** The tests run in order on one cluster of three unmanaged etcd members. */
