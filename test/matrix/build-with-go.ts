@@ -51,14 +51,17 @@ export async function compileEtcd({
   await mkdir(cwd);
   await mkdir(dir);
   await writeFile(join(cwd, 'go.mod'), 'module e2d.invalid/etcd-build\n\ngo 1.24\n');
-  const env = { ...process.env, GOFLAGS: '-mod=mod', GOWORK: 'off', CGO_ENABLED: '0' };
+  // A larger GOGC trades the compiler's memory for CPU time.
+  const env = { ...process.env, GOFLAGS: '-mod=mod', GOWORK: 'off', CGO_ENABLED: '0', GOGC: '400' };
+  // The linker drops the debug information, so the compiler need not write it.
+  const flags = ['-trimpath', '-gcflags=all=-dwarf=false', '-ldflags=-s -w'];
   const go = (args: readonly string[], timeoutMs: number) =>
     runBinary('go', { args, env, cwd, signal, timeoutMs });
   const moduleVersions = Object.values(modules).map((module) => `${module}@v${version}`);
   await go(['get', ...moduleVersions], fetchTimeoutMs);
   for (const [name, module] of Object.entries(modules)) {
     const built = join(workDir, name);
-    await go(['build', '-trimpath', '-ldflags=-s -w', '-o', built, module], buildTimeoutMs);
+    await go(['build', ...flags, '-o', built, module], buildTimeoutMs);
     await rename(built, join(dir, name));
   }
   return dir;
