@@ -32,6 +32,8 @@ const faultTests = [
   'adapters/etcd/users/{cluster,versions}',
 ].map((pattern) => `test/integration/${pattern}.test.ts`);
 
+/** These fault tests spend their time on builds and compression. */
+const buildTests = 'test/integration/packaging/{binary,npm-package}.test.ts';
 /** The only test of `npm test` that starts etcd. */
 const pathsTest = 'test/integration/lifecycle/five-paths.test.ts';
 /** This test uses both cores and measures latency, so no cluster may run alongside it. */
@@ -68,11 +70,18 @@ const queue = (groupOrder: number, maxWorkers: number, ...moreSetup: string[]): 
   expect: { poll: { timeout: 120_000, interval: 200 } },
 });
 
-const quick = queue(0, 3, 'test/support/property-seed.ts');
+/** A process holds most of e2d's code, so each full garbage collection is expensive. */
+const largeHeap = [
+  '--max-semi-space-size=64',
+  '--initial-old-space-size=512',
+  '--no-memory-reducer',
+];
+
+const quick: Project = { ...queue(0, 3, 'test/support/property-seed.ts'), execArgv: largeHeap };
 /** These files never wait, so each gets its own core. */
 const computing: Project = {
   ...queue(1, Math.min(availableParallelism(), 5), 'test/support/property-seed.ts'),
-  execArgv: ['--max-semi-space-size=64'],
+  execArgv: largeHeap,
 };
 /** Clusters mostly wait. More of them would slow each other down, and poll for longer. */
 const clusters: Project = {
@@ -101,6 +110,8 @@ export default defineConfig({
       './test/runner/count-reporter.ts',
     ],
     globalSetup: [isolation],
+    // The compiled source does not follow changes.
+    watch: false,
     sequence: { sequencer: SlowestFirst },
     projects: [
       shared({
@@ -143,9 +154,11 @@ export default defineConfig({
         ...clusters,
         name: 'faults',
         include: faultTests,
+        exclude: [buildTests],
         env: { TEST_E2D_NODE: process.env['TEST_FAULTS_NODE'] ?? process.execPath },
         globalSetup: withVersions,
       }),
+      shared({ ...computing, name: 'faults-builds', include: [buildTests], globalSetup: withEtcd }),
     ],
   },
 });

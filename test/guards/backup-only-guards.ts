@@ -14,7 +14,7 @@ const inChart = (test: string) => ({
   test,
 });
 const inLineages = (test: string) => ({
-  file: 'test/unit/machines/backup/graph/external-lineages.test.ts',
+  file: 'test/unit/machines/backup/graph/external-lineages.heavy.test.ts',
   test,
 });
 

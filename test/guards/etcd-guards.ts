@@ -22,7 +22,7 @@ const inData = (test: string) => ({
   test,
 });
 const inTwoDisks = (test: string) => ({
-  file: 'test/unit/adapters/etcd/data-dir/two-disks.mocks.test.ts',
+  file: 'test/unit/adapters/etcd/data-dir/two-disks.heavy.mocks.test.ts',
   test,
 });
 const inIdentity = (test: string) => ({

@@ -1,7 +1,7 @@
 import type { Guard } from './guard.ts';
 
 const directory = 'cluster/backup/digests';
-const scanTest = `test/unit/${directory}/scan-database.test.ts`;
+const scanTest = `test/unit/${directory}/scan-database.heavy.test.ts`;
 
 /** Guards for computing digests. */
 export const keyDigestGuards: readonly Guard[] = [

@@ -53,7 +53,7 @@ export const operationGuards: readonly Guard[] = [
     find: 'return refuseWithoutDiskSpace(member, inUseBytes, (await disks?.()) ?? []);',
     without: 'return null;',
     caughtBy: {
-      file: 'test/unit/cluster/defrag/defragment.test.ts',
+      file: 'test/unit/cluster/defrag/defragment.heavy.test.ts',
       test: 'S27: disk space is checked again under the lock',
     },
   },

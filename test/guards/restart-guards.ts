@@ -18,7 +18,7 @@ const inInstalledChart = (test: string) => ({
 
 const defragmentation = 'src/cluster/defrag/defragment.ts';
 const inDefragmentation = (test: string) => ({
-  file: 'test/unit/cluster/defrag/defragment.test.ts',
+  file: 'test/unit/cluster/defrag/defragment.heavy.test.ts',
   test,
 });
 

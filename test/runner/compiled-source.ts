@@ -23,7 +23,7 @@ let directory: Promise<string> | undefined;
 /**
  * Compiles the modules that tests import once per run, and lets Node.js load them. Vitest's own
  * loader sends each module to each process, and turns every call between two files into a property
- * lookup. `vi.mock` has no effect on compiled modules, and watch mode does not compile them again.
+ * lookup. `vi.mock` has no effect on compiled modules.
  */
 export const compiledSource: Plugin = {
   name: 'compiled-source',
