@@ -7,7 +7,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import type { Reporter, TestModule, Vitest } from 'vitest/node';
 import { z } from 'zod';
 
@@ -30,7 +30,7 @@ export function readFailedRuns(root: string): readonly FailedRun[] {
   const directory = directoryOf(root);
   const runs = new Map<string, string[]>();
   for (const name of existsSync(directory) ? readdirSync(directory) : []) {
-    const file = decodeURIComponent(name);
+    const file = decodeURIComponent(basename(name, '.json'));
     if (!existsSync(join(root, file))) continue;
     const settings = readFileSync(join(directory, name), 'utf8');
     runs.set(settings, [...(runs.get(settings) ?? []), file]);
@@ -76,6 +76,6 @@ export default class FailedFilesReporter implements Reporter {
   }
 
   #pathOf({ relativeModuleId }: TestModule): string {
-    return join(this.#directory, encodeURIComponent(relativeModuleId));
+    return join(this.#directory, `${encodeURIComponent(relativeModuleId)}.json`);
   }
 }
