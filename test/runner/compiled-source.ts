@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { type Plugin as BuildPlugin, build } from 'rolldown';
@@ -32,7 +32,8 @@ export const compiledSource: Plugin = {
     if (!importer?.startsWith(join(root, 'test/'))) return null;
     const file = resolve(importer, '..', source);
     const path = isCompiled(file) ? file : libraries[source];
-    if (path === undefined) return null;
+    // Vitest reports a missing file with its real path, and the line that imports it.
+    if (path === undefined || !existsSync(path)) return null;
     directory ??= compile();
     return join(await directory, relative(root, path).replace(/\.[jt]s$/, '.mjs'));
   },
@@ -77,6 +78,7 @@ export const originalLocations: BuildPlugin = {
     handler: (source, id) => ({
       code: source
         .replaceAll('import.meta.url', JSON.stringify(pathToFileURL(id)))
+        .replaceAll('import.meta.filename', JSON.stringify(id))
         .replaceAll('import.meta.dirname', JSON.stringify(dirname(id))),
       // No line moves, so stack traces stay correct.
       map: null,
