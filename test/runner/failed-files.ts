@@ -1,26 +1,20 @@
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { basename, join } from 'node:path';
+import { createHash } from 'node:crypto';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
 import type { Reporter, TestModule, Vitest } from 'vitest/node';
 import { z } from 'zod';
 
 /** These choose the tools, the etcd and the inputs of a run, so a repetition needs them too. */
-const runSetting =
-  /^(PATH|E2D_BIN|E2D_ETCD_BIN_DIR|FUZZ_SEED|TEST_(FAULTS_NODE|NODE|LONG|PROPERTY_SEED|CHROMIUM))$/;
-const settingsSchema = z.record(z.string(), z.string());
+export const runSetting =
+  /^(PATH|E2D_(BIN|ETCD_BIN_DIR)|FUZZ_SEED|TEST_(FAULTS_NODE|NODE|LONG|PROPERTY_SEED|CHROMIUM))$/;
 
-/** Each failed file has its own record, because CI runs several tiers at once. */
+const recordSchema = z.object({ file: z.string(), settings: z.record(z.string(), z.string()) });
+
+/** Each failure has its own record, because CI runs several tiers at once. */
 const directoryOf = (root: string) => join(root, 'coverage/failed-tests');
 
 export interface FailedRun {
-  readonly files: readonly string[];
+  readonly files: string[];
   /** The environment variables that the run was started with. */
   readonly settings: Readonly<Record<string, string>>;
 }
@@ -28,36 +22,37 @@ export interface FailedRun {
 /** Returns the test files that have not passed since they failed, grouped by their settings. */
 export function readFailedRuns(root: string): readonly FailedRun[] {
   const directory = directoryOf(root);
-  const runs = new Map<string, string[]>();
-  for (const name of existsSync(directory) ? readdirSync(directory) : []) {
-    const file = decodeURIComponent(basename(name, '.json'));
-    if (!existsSync(join(root, file))) continue;
-    const settings = readFileSync(join(directory, name), 'utf8');
-    runs.set(settings, [...(runs.get(settings) ?? []), file]);
+  const names = fs.existsSync(directory) ? fs.readdirSync(directory) : [];
+  const runs = new Map<string, FailedRun>();
+  for (const name of names.filter((one) => one.endsWith('.json'))) {
+    const text = fs.readFileSync(join(directory, name), 'utf8');
+    const { file, settings } = recordSchema.parse(JSON.parse(text));
+    if (!fs.existsSync(join(root, file))) continue;
+    const key = JSON.stringify(settings);
+    runs.set(key, { files: [...(runs.get(key)?.files ?? []), file], settings });
   }
-  return [...runs].map(([text, files]) => ({
-    files,
-    settings: settingsSchema.parse(JSON.parse(text)),
-  }));
+  return [...runs.values()];
 }
 
-/** Records each failed file for `npm run test:failed`, until all of it passes. */
+/** Records each failed file for `npm run test:failed`, until it passes with the same settings. */
 export default class FailedFilesReporter implements Reporter {
   /** Vitest creates reporters before the global setup replaces the environment. */
-  readonly #settings = Object.entries(process.env).filter(([name]) => runSetting.test(name));
+  readonly #settings = Object.fromEntries(
+    Object.entries(process.env)
+      .filter(([name]) => runSetting.test(name))
+      .sort(),
+  );
   #directory = '';
-  #runsWholeFiles = true;
 
   onInit({ config }: Vitest): void {
     this.#directory = directoryOf(config.root);
-    this.#runsWholeFiles = config.testNamePattern === undefined;
   }
 
   onTestModuleEnd(module: TestModule): void {
     if (module.state() === 'failed') this.#record(module);
-    if (module.state() === 'passed' && this.#runsWholeFiles) {
-      rmSync(this.#pathOf(module), { force: true });
-    }
+    const hasSkipped = [...module.children.allTests('skipped')].length > 0;
+    if (module.state() === 'passed' && !hasSkipped)
+      fs.rmSync(this.#pathOf(module), { force: true });
   }
 
   /** A file never ends if its process dies. */
@@ -70,12 +65,15 @@ export default class FailedFilesReporter implements Reporter {
 
   #record(module: TestModule): void {
     const temporary = join(this.#directory, `${process.pid}.tmp`);
-    mkdirSync(this.#directory, { recursive: true });
-    writeFileSync(temporary, JSON.stringify(Object.fromEntries(this.#settings.toSorted())));
-    renameSync(temporary, this.#pathOf(module));
+    const record = { file: module.relativeModuleId, settings: this.#settings };
+    fs.mkdirSync(this.#directory, { recursive: true });
+    fs.writeFileSync(temporary, JSON.stringify(record));
+    fs.renameSync(temporary, this.#pathOf(module));
   }
 
   #pathOf({ relativeModuleId }: TestModule): string {
-    return join(this.#directory, `${encodeURIComponent(relativeModuleId)}.json`);
+    // npm and npx each extend PATH in their own way, so it does not tell two runs apart.
+    const key = JSON.stringify([relativeModuleId, { ...this.#settings, PATH: '' }]);
+    return join(this.#directory, `${createHash('sha256').update(key).digest('hex')}.json`);
   }
 }

@@ -35,13 +35,11 @@ test('test:failed repeats only the failed files, with their settings, until they
   const repeat = () => run('1', 'tsx', `${projectDirectory}test/runner/run-failed.ts`);
 
   expect(run('7', 'vitest', 'run')).toEqual({ status: 1, ran: ['dies:7', 'fails:7', 'passes:7'] });
-  // A file stays failed when only a part of it passes.
-  expect(run('1', 'vitest', 'run', 'fails', '-t', 'first')).toEqual({
-    status: 0,
-    ran: ['fails:1'],
-  });
   expect(repeat()).toEqual({ status: 1, ran: ['dies:7', 'fails:7'] });
   rmSync(join(root, 'broken'));
+  // A file stays failed if only a part of it passes, or if it passes with other settings.
+  expect(run('7', 'vitest', 'run', 'fails', '-t', 'first').status).toBe(0);
+  expect(run('1', 'vitest', 'run', 'dies').status).toBe(0);
   expect(repeat()).toEqual({ status: 0, ran: ['dies:7', 'fails:7'] });
   expect(readFailedRuns(root)).toEqual([]);
 });
