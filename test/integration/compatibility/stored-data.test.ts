@@ -1,7 +1,6 @@
 import { copyFileSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
-import { readVersionsAt } from '../../../src/adapters/etcd/data-dir/database-keys.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -90,20 +89,6 @@ class Machine {
     });
   }
 
-  /** Like `keys`, but reads the database file, so no node has to run. */
-  async storedKeys() {
-    const { versions } = await readVersionsAt(join(this.node.dataDir, 'member/snap/db'), {
-      revision: Infinity,
-      isWanted: (key) => !key.startsWith('/_e2d'),
-      keep: ({ value, leaseId, ...revisions }) => ({
-        value: Buffer.from(value).toString('latin1'),
-        ...revisions,
-        ...(leaseId === undefined ? {} : { hasLease: true }),
-      }),
-    });
-    return [...versions.keys()].sort().map((key) => ({ key, ...versions.get(key) }));
-  }
-
   destroy(): Promise<void> {
     return this.#cluster.destroy();
   }
@@ -175,10 +160,7 @@ describe.each(releases)('the backup store of %s', (release) => {
       keys,
     })),
   ];
-  // The others differ from these only in how the backup is encoded.
-  const started = [restores[0], restores[snapshots.length]];
-  for (const restore of restores) {
-    const { name, args, revision, keys } = restore;
+  for (const { name, args, revision, keys } of restores) {
     test(`restores ${name}, labelled ${label}`, async () => {
       const machine = machineForTest(release);
       const { host } = machine.node;
@@ -186,11 +168,8 @@ describe.each(releases)('the backup store of %s', (release) => {
       const target = [...member, '--data-dir', 'data', '--yes'];
       const receipt = await machine.json('snapshot', 'restore', ...args, ...target);
       expect(receipt.verifiedRevision).toBe(hasDigests ? revision : null);
-      expect(await machine.storedKeys()).toEqual(keys);
-      if (started.includes(restore)) {
-        await machine.start();
-        expect(await machine.keys()).toEqual(keys);
-      }
+      await machine.start();
+      expect(await machine.keys()).toEqual(keys);
     });
   }
 

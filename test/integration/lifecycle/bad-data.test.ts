@@ -1,6 +1,6 @@
 import { cp, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import {
   type ClusterMonitors,
@@ -11,6 +11,18 @@ import type { TestNode } from '../../support/test-node.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
 describe('corrupt or foreign data directories, and foreign peers', () => {
+  const clusters: TestCluster[] = [];
+
+  afterEach(async () => {
+    await Promise.all(clusters.splice(0).map((cluster) => cluster.destroy()));
+  });
+
+  function create(...args: ConstructorParameters<typeof TestCluster>): TestCluster {
+    const cluster = new TestCluster(...args);
+    clusters.push(cluster);
+    return cluster;
+  }
+
   /** Overwrites etcd's WAL and database with garbage. */
   async function corruptData(node: TestNode): Promise<void> {
     const member = join(node.dataDir, 'member');
@@ -22,8 +34,7 @@ describe('corrupt or foreign data directories, and foreign peers', () => {
   }
 
   test('a single node with an unreadable data dir waits for an operator and touches nothing', async () => {
-    const cluster = new TestCluster({ size: 1 });
-    onTestFinished(() => cluster.destroy());
+    const cluster = create({ size: 1 });
     const node = cluster.node(0);
     await cluster.startHealthy();
     await node.isSettled();
@@ -39,48 +50,39 @@ describe('corrupt or foreign data directories, and foreign peers', () => {
     expect(database).toMatch(/^this is no etcd file/);
   });
 
-  /** The tests run in order. */
-  describe('a cluster of three next to another cluster', () => {
+  describe('in one cluster of three', () => {
     let other: TestCluster;
     let cluster: TestCluster;
     let witnesses: ClusterMonitors;
 
     beforeAll(async () => {
       other = new TestCluster({ size: 1 });
-      cluster = new TestCluster({ size: 3, flags: ['--health-check-timeout', '5s'] });
-      await Promise.all([other.startHealthy(), cluster.startHealthy()]);
+      cluster = new TestCluster({ size: 3, flags: ['--health-check-timeout', '5m'] });
+      await other.startHealthy();
       await other.node(0).gateway.put('of the other', 'cluster');
       await other.node(0).isSettled();
+      await other.node(0).stop();
+      await cluster.startHealthy();
       witnesses = { writer: cluster.writer(), recorder: cluster.recorder() };
     });
 
     afterAll(() => Promise.all([other.destroy(), cluster.destroy()]));
 
-    test('a peer from the other cluster changes the membership of neither cluster', async () => {
-      const [before, otherBefore] = await Promise.all([cluster.isHealthy(), other.isHealthy()]);
-      const seeds = cluster.nodes.map((one) => `${one.host}:7980`).join(',');
-      const foreignNode = other.node(0);
-      const otherWitnesses = { writer: other.writer(), recorder: other.recorder() };
-      onTestFinished(() => otherWitnesses.writer.stop());
-      onTestFinished(() => otherWitnesses.recorder.stop());
-      await Promise.all([witnesses, otherWitnesses].map(({ recorder }) => recorder.hasLooked()));
-      await foreignNode.killE2d();
-      foreignNode.start('--bootstrap-addrs', seeds);
-      await staysTrue(
-        () => {
-          expectNoMembershipChange(before, witnesses.recorder);
-          expectNoMembershipChange(otherBefore, otherWitnesses.recorder);
-        },
-        { forMs: 10_000 },
-      );
-      expect((await expectNothingLost(cluster, witnesses)).members).toEqual(before.members);
-      expect(foreignNode.etcdPids).toHaveLength(1);
+    test('one of three with an unreadable data dir moves it aside and is replaced', async () => {
+      const before = await cluster.isHealthy();
+      const node = await cluster.leader();
+      await node.isSettled();
+      await node.killBoth();
+      await corruptData(node);
+      node.start();
+      const view = await expectNothingLost(cluster, witnesses);
+      const kept = view.members.filter((one) => before.members.some(({ id }) => id === one.id));
+      expect(kept).toHaveLength(2);
+      expect(await node.movedAside()).toHaveLength(1);
     });
 
     test('a node with another cluster’s data leaves the cluster unchanged and keeps its data', async () => {
       await witnesses.recorder.stop();
-      await other.node(0).isSettled();
-      await other.node(0).stop();
       const before = await cluster.isHealthy();
       await Promise.all(cluster.nodes.map((one) => one.isSettled()));
       const node = await cluster.follower();
@@ -113,5 +115,31 @@ describe('corrupt or foreign data directories, and foreign peers', () => {
       await witnesses.writer.hasWritten(50);
       for (const one of rest) await witnesses.writer.assertAllAcknowledged(one.gateway);
     });
+  });
+
+  test('a peer from another cluster changes the membership of neither cluster', async () => {
+    const ownCluster = create({ size: 3, flags: ['--health-check-timeout', '5s'] });
+    const otherCluster = create({ size: 1 });
+    const [before, otherBefore] = await Promise.all([
+      ownCluster.startHealthy(),
+      otherCluster.startHealthy(),
+    ]);
+    const witnesses = { writer: ownCluster.writer(), recorder: ownCluster.recorder() };
+    const seeds = ownCluster.nodes.map((one) => `${one.host}:7980`).join(',');
+    const foreignNode = otherCluster.node(0);
+    await foreignNode.isSettled();
+    const otherWitnesses = { writer: otherCluster.writer(), recorder: otherCluster.recorder() };
+    await Promise.all([witnesses, otherWitnesses].map(({ recorder }) => recorder.hasLooked()));
+    await foreignNode.killE2d();
+    foreignNode.start('--bootstrap-addrs', seeds);
+    await staysTrue(
+      () => {
+        expectNoMembershipChange(before, witnesses.recorder);
+        expectNoMembershipChange(otherBefore, otherWitnesses.recorder);
+      },
+      { forMs: 10_000 },
+    );
+    expect((await expectNothingLost(ownCluster, witnesses)).members).toEqual(before.members);
+    expect(foreignNode.etcdPids).toHaveLength(1);
   });
 });

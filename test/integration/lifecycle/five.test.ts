@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import {
   type ClusterMonitors,
@@ -47,6 +47,27 @@ describe('five nodes', () => {
     expect(await writer.assertAllAcknowledged(survivor.gateway)).toBeGreaterThan(50);
     for (const node of [leader, another]) node.start();
     const view = await expectNothingLost(cluster, witnesses);
+    expect(view.members).toEqual(before.members);
+    expectNoMembershipChange(before, witnesses.recorder);
+  });
+
+  test('S22: a node started with -n 3 beside them does not join, and says why', async () => {
+    const members = [...cluster.nodes];
+    const wrongSizeNode = cluster.addNode({ size: 3, name: 'stranger' });
+    onTestFinished(() => {
+      wrongSizeNode.destroy();
+      cluster.nodes.pop();
+    });
+    wrongSizeNode.start();
+    const waitingFor = async () => (await wrongSizeNode.report()).waitingFor;
+    await expect.poll(waitingFor, { interval: 200 }).toMatchObject({
+      rule: 'S22',
+      sentence: expect.stringContaining('with -n 3, but the running cluster has size 5'),
+      command: expect.stringContaining('Restart this node with -n 5'),
+    });
+    expect(wrongSizeNode.etcdPids).toEqual([]);
+    expect(await wrongSizeNode.stop()).toEqual({ code: 0, signal: null });
+    const view = await expectNothingLost(cluster, witnesses, members);
     expect(view.members).toEqual(before.members);
     expectNoMembershipChange(before, witnesses.recorder);
   });

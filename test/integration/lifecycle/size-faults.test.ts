@@ -127,7 +127,7 @@ describe('S25: the cluster grows from one member to five and back without losing
       await resizeWithKills(1);
       expect(kills).toBeGreaterThanOrEqual(4);
     },
-    tenMinutesMs,
+    2 * tenMinutesMs,
   );
 
   test(

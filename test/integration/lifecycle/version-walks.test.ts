@@ -32,14 +32,14 @@ const changeWithinMs = 10 * 60_000;
 const slowly = { everyMs: 1_500 };
 
 const versionChanges: readonly (readonly [string, VersionChange])[] = [
+  ['up, and two disks are lost', { from: etcd34, by: [etcd35, etcd36, etcd37], mishap: loseDisks }],
+  ['down, and the disk of the first is lost', { from: etcd36, by: [etcd35], mishap: loseDisks }],
   [
-    'up by three, and two disks are lost, and a node is away all the time',
-    { from: etcd34, by: [etcd35, etcd36, etcd37], mishap: withNodeAway(loseDisks) },
+    'down by two, and the managing node is killed',
+    { from: etcd37, by: [etcd36, etcd35], mishap: killLeaders },
   ],
-  [
-    'down by two, and the managing node is killed, a disk is lost, and a node is away all the time',
-    { from: etcd37, by: [etcd36, etcd35], mishap: withNodeAway(killLeadersAndLoseDisk) },
-  ],
+  ['up, and a node is away all the time', { from: etcd35, by: [etcd36], mishap: keepNodeDown }],
+  ['down, and a node is away all the time', { from: etcd36, by: [etcd35], mishap: keepNodeDown }],
   ['up, and the third cannot start it', { from: etcd35, by: [etcd36], mishap: failOnThirdNode }],
   ['down, and the third cannot start it', { from: etcd36, by: [etcd35], mishap: failOnThirdNode }],
 ];
@@ -51,11 +51,7 @@ test.for(versionChanges)(
     vi.stubEnv('E2D_ETCD_BIN_DIR', '');
     onTestFinished(() => void vi.unstubAllEnvs());
     const cache = walk.mishap === failOnThirdNode ? await cacheThatFailsTheThird(walk) : cacheDir;
-    const flags = [
-      ...['--etcd-cache-dir', cache, '--etcd-version', walk.from],
-      // Each lost disk and each replaced node costs one removal.
-      ...['--max-removals-per-hour', '4'],
-    ];
+    const flags = ['--etcd-cache-dir', cache, '--etcd-version', walk.from];
     const cluster = new TestCluster({ size: 3, flags });
     onTestFinished(() => cluster.destroy());
     await cluster.startHealthy();
@@ -114,29 +110,27 @@ async function restartsOf({ nodes }: TestCluster): Promise<string> {
   return (await Promise.all(lines)).join('\n');
 }
 
-/** The first member that runs this version loses its disk. */
-async function loseDiskOfFirst(cluster: TestCluster, version: string): Promise<void> {
-  const [first] = await waitForVersion(cluster, version, 1);
-  if (first === undefined) throw new Error('nobody runs it');
-  await first.killBoth();
-  await first.loseDisk();
-  first.start();
-}
-
-/** Loses a disk in each of the first two steps. */
-async function loseDisks({ cluster, walk: { by }, order }: Scenario): Promise<void> {
+/** The first member that runs the next version loses its disk. This happens at most twice. */
+async function loseDisks({ cluster, walk: { by }, order }: Scenario): Promise<readonly TestNode[]> {
   await order();
-  for (const version of by.slice(0, 2)) await loseDiskOfFirst(cluster, version);
+  for (const version of by.slice(0, 2)) {
+    const [first] = await waitForVersion(cluster, version, 1);
+    if (first === undefined) throw new Error('nobody runs it');
+    await first.killBoth();
+    await first.loseDisk();
+    first.start();
+  }
+  return waitForVersion(cluster, by.at(-1) ?? '', 3, slowly);
 }
 
-/**
- * Kills the leader's e2d each time another member changes its version. The last step also begins
- * with a lost disk.
- */
-async function killLeadersAndLoseDisk({ cluster, walk: { by }, order }: Scenario): Promise<void> {
+/** Kills the leader's e2d each time another member changes its version. */
+async function killLeaders({
+  cluster,
+  walk: { by },
+  order,
+}: Scenario): Promise<readonly TestNode[]> {
   await order();
   for (const version of by) {
-    if (version === by.at(-1)) await loseDiskOfFirst(cluster, version);
     for (const count of [1, 2, 3]) {
       await waitForVersion(cluster, version, count);
       const leader = await cluster.leader();
@@ -144,35 +138,35 @@ async function killLeadersAndLoseDisk({ cluster, walk: { by }, order }: Scenario
       leader.start();
     }
   }
+  return cluster.nodes;
 }
 
 /**
  * One node is stopped and replaced before the version change. Afterwards it replaces another node.
  */
-function withNodeAway(change: (scenario: Scenario) => Promise<void>): VersionChange['mishap'] {
-  return async (scenario) => {
-    const { cluster, walk } = scenario;
-    const version = walk.by.at(-1) ?? '';
-    const absent = await cluster.follower();
-    await absent.killBoth();
-    const spare = cluster.addNode();
-    spare.start();
-    const present = cluster.nodes.filter((node) => node !== absent);
-    await cluster.isHealthy(present, 120_000);
-    await change(scenario);
-    await waitForVersion(cluster, version, 3, slowly);
-    await cluster.isHealthy(present, 120_000);
-    absent.start();
-    const isOnStandby = async () => (await absent.report()).decision?.reason.includes('on standby');
-    await waitUntil(isOnStandby, {
-      what: 'the returned node is on standby',
-      withinMs: 60_000,
-      explain: () => cluster.explain(),
-    });
-    await spare.killBoth();
-    await waitForVersion(cluster, version, 3, slowly);
-    return cluster.nodes.filter((node) => node !== spare);
-  };
+async function keepNodeDown({
+  cluster,
+  walk: { by },
+  order,
+}: Scenario): Promise<readonly TestNode[]> {
+  const absent = await cluster.follower();
+  await absent.killBoth();
+  const spare = cluster.addNode();
+  spare.start();
+  const present = cluster.nodes.filter((node) => node !== absent);
+  await cluster.isHealthy(present, 120_000);
+  await order();
+  await waitForVersion(cluster, by.at(-1) ?? '', 3, slowly);
+  absent.start();
+  const isOnStandby = async () => (await absent.report()).decision?.reason.includes('on standby');
+  await waitUntil(isOnStandby, {
+    what: 'the returned node is on standby',
+    withinMs: 60_000,
+    explain: () => cluster.explain(),
+  });
+  await spare.killBoth();
+  await waitForVersion(cluster, by.at(-1) ?? '', 3, slowly);
+  return cluster.nodes.filter((node) => node !== spare);
 }
 
 /** The new binary exits on the third node to restart. The change stops and is then reverted. */

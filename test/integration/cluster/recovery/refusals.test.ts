@@ -153,26 +153,43 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
     },
   );
 
-  test('if a participant cannot fetch the snapshot and the operator cancels the request', async () => {
-    const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
-    await restartWithEmptyStore(third, first);
-    await requestRestoreWhenReady(first, rollbackRequestFor(history));
-    await waitUntil(async () => (await identityOf(second)).plan !== null, {
-      what: 'the other participant has acknowledged the plan',
-      withinMs: 30_000,
-    });
-    await requestRestoreOn(first, { kind: 'callOff', snapshotId: null, lineage: history.lineage });
-    await first.isSettled();
-    await third.killE2d();
-    third.start();
-    await expectUnchanged();
-    for (const { dataDir } of [first, second]) {
-      await waitUntil(async () => !existsSync(join(dataDir, 'restoring')), {
-        what: 'the staged data is removed',
-        withinMs: 10_000,
-      });
-    }
-  });
+  test.each(['waits for it', 'calls the order off at once'])(
+    'if a participant cannot fetch the snapshot and the operator %s',
+    async (how) => {
+      const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
+      await restartWithEmptyStore(third, first);
+      const from = first.log.length;
+      await requestRestoreWhenReady(first, rollbackRequestFor(history));
+      if (how !== 'waits for it') {
+        await waitUntil(async () => (await identityOf(second)).plan !== null, {
+          what: 'the other participant has acknowledged the plan',
+          withinMs: 30_000,
+        });
+        await requestRestoreOn(first, {
+          kind: 'callOff',
+          snapshotId: null,
+          lineage: history.lineage,
+        });
+      }
+      if (how === 'waits for it') {
+        await first.hasLogged(/restoringFromSnapshot\.faltering","event"/, 60_000, from);
+      }
+      await first.isSettled();
+      if (how === 'waits for it') {
+        const { warnings } = await first.report();
+        expect(warnings.join()).toContain('cannot prepare the snapshot');
+      }
+      await third.killE2d();
+      third.start();
+      await expectUnchanged();
+      for (const { dataDir } of [first, second]) {
+        await waitUntil(async () => !existsSync(join(dataDir, 'restoring')), {
+          what: 'the staged data is removed',
+          withinMs: 10_000,
+        });
+      }
+    },
+  );
 
   async function restartWithEmptyStore(node: TestNode, other: TestNode): Promise<void> {
     const empty = temporaryDirectory('empty-store');

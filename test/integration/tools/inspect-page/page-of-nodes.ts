@@ -86,7 +86,10 @@ export function usePageFixture(start: () => Promise<readonly ScriptedNode[]>) {
   }
   async function open(options: BrowserContextOptions = {}): Promise<Page> {
     if (browser === null || state.served === null) throw new Error('there is no browser');
-    if (state.opened !== null) return state.opened.page;
+    if (state.opened !== null) {
+      if (Object.keys(options).length > 0) throw new Error('an open page cannot take options');
+      return state.opened.page;
+    }
     state.opened = await openPage(browser, state.served, options);
     const { page, complaints } = state.opened;
     await page

@@ -15,6 +15,8 @@ const activeIn = (diagram: string, inside = diagram) =>
     .page.locator(`figure[data-picture="${diagram}"] g.active[data-state^="${inside}."]`)
     .evaluateAll((groups) => groups.map((group) => group.getAttribute('data-state')));
 
+// The tests of each suite run in order on one page.
+
 describe('a live node that is starting etcd', () => {
   sharePage();
 
