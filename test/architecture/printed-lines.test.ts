@@ -80,7 +80,7 @@ const exempt: Readonly<Record<string, string>> = {
     'needs NAT in front of the node',
   'docs/operations/aws.md: Run in an AWS Auto Scaling group': 'needs cloud machines',
   'docs/operations/etcd-flags.md: Check the configuration':
-    'test/unit/cli/config/config-check.test.ts does the same',
+    'test/unit/cli/config/config-check.heavy.test.ts does the same',
   'docs/operations/discovery.md: Discover peers': 'needs cloud machines',
   'docs/operations/etcd-downloads.md: Install any etcd release':
     'downloads etcd; test/integration/lifecycle/unknown-release.test.ts does the same with a mirror',
@@ -107,7 +107,7 @@ const exempt: Readonly<Record<string, string>> = {
     'test/integration/cluster/restore/moment.test.ts does the same',
   'docs/restore/copy.md: Make a copy of a cluster': likeCopyTest,
   'docs/restore/kubernetes-objects.md: Read Kubernetes objects from a backup':
-    'test/unit/cli/snapshot/backup-history.test.ts does the same',
+    'test/unit/cli/snapshot/backup-history.heavy.test.ts does the same',
   'docs/restore/kubernetes-rollback.md: Roll back Kubernetes':
     'test/integration/cluster/restore/moment.test.ts does the same',
   'docs/restore/kubernetes-rollback.md: Roll back Kubernetes, 2': 'needs a kubelet',

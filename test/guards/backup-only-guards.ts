@@ -347,7 +347,7 @@ export const backupOnlyGuards: readonly Guard[] = [
     find: 'if (this.#missingId !== null) damaged.set(this.#missingId, 0);',
     without: '',
     caughtBy: {
-      file: 'test/unit/cluster/backup/store-watch.test.ts',
+      file: 'test/unit/cluster/backup/store-watch.heavy.test.ts',
       test: 'reports the expected snapshot as missing',
     },
   },

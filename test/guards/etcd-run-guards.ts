@@ -6,7 +6,7 @@ const inRuns = (test: string) => ({
   test,
 });
 const inHealth = (test: string) => ({
-  file: 'test/unit/cluster/backup/reports/backup-health.test.ts',
+  file: 'test/unit/cluster/backup/reports/backup-health.heavy.test.ts',
   test,
 });
 
@@ -71,7 +71,7 @@ export const etcdRunGuards: readonly Guard[] = [
     find: 'return waiting !== undefined;',
     without: 'return false;',
     caughtBy: {
-      file: 'test/unit/cluster/backup/digests/writer.test.ts',
+      file: 'test/unit/cluster/backup/digests/writer.heavy.test.ts',
       test: 'changes are reported as verified only once the backup store says so',
     },
   },

@@ -1,6 +1,6 @@
 import type { Guard } from './guard.ts';
 
-const file = 'test/unit/machines/backup/planner/forks.test.ts';
+const file = 'test/unit/machines/backup/planner/forks.heavy.test.ts';
 const readers = 'test/unit/cli/snapshot/forks.heavy.mocks.test.ts';
 
 export const forkGuards: readonly Guard[] = [

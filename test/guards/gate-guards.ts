@@ -11,7 +11,7 @@ export const gateGuards: readonly Guard[] = [
     find: '!hasAnswered && !isKnownThere',
     without: 'false',
     caughtBy: {
-      file: 'test/unit/adapters/gossip/trust.test.ts',
+      file: 'test/unit/adapters/gossip/trust.heavy.test.ts',
       test: 'bring back no node that is gone, however often',
     },
   },
@@ -37,7 +37,7 @@ export const gateGuards: readonly Guard[] = [
     find: 'if (keys.length === 0) return [];',
     without: 'if (keys.length >= 0) return [];',
     caughtBy: {
-      file: 'test/unit/cli/pki/pki.test.ts',
+      file: 'test/unit/cli/pki/pki.heavy.test.ts',
       test: 'every replaced CA key is kept under a dated name',
     },
   },

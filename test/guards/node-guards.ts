@@ -6,7 +6,7 @@ const inLooking = (test: string) => ({
   test,
 });
 const caughtInGossip = (test: string) => ({
-  file: 'test/unit/adapters/gossip/failure-detection.test.ts',
+  file: 'test/unit/adapters/gossip/failure-detection.heavy.test.ts',
   test,
 });
 

@@ -17,7 +17,10 @@ const inChart = (test: string) => ({
   file: 'test/unit/machines/paths/restore-from-snapshot.test.ts',
   test,
 });
-const inBackup = (test: string) => ({ file: 'test/unit/machines/backup/machine.test.ts', test });
+const inBackup = (test: string) => ({
+  file: 'test/unit/machines/backup/machine.heavy.test.ts',
+  test,
+});
 
 const inDoubt = (test: string) => ({
   file: 'test/unit/cluster/backup/listing/doubt.test.ts',
@@ -705,7 +708,7 @@ export const restoreGuards: readonly Guard[] = [
     find: ' && !hasAbsentMember(context)',
     without: '',
     caughtBy: {
-      file: 'test/unit/machines/lifecycle/remedies.test.ts',
+      file: 'test/unit/machines/lifecycle/remedies.heavy.test.ts',
       test: 'S2: while data may still return, the first remedy discards nothing',
     },
   },

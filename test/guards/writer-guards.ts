@@ -1,6 +1,6 @@
 import type { Guard } from './guard.ts';
 
-const file = 'test/unit/cluster/backup/digests/writer.test.ts';
+const file = 'test/unit/cluster/backup/digests/writer.heavy.test.ts';
 const stopFile = 'test/unit/cluster/shutdown/finish-backup.test.ts';
 
 export const writerGuards: readonly Guard[] = [

@@ -1,4 +1,4 @@
-/** What each scenario in `recordings/` shows. `claims.test.ts` checks these descriptions. */
+/** What each scenario in `recordings/` shows. `claims.heavy.test.ts` checks these descriptions. */
 export const scenarioDescriptions = {
   bootstrap: 'Three empty nodes agree on one plan, form a cluster, and are then stopped cleanly.',
   'power-cycle':

@@ -102,7 +102,7 @@ async function follow(watches: (readonly WatchResponse[])[], version = '3.6.0') 
   const calls = { watch, grantedTime, linearizableRead, serializableRead, status };
   const endpoint = scriptedEndpoint('http://a', calls);
   const log = startOfEmptyLog({ start, key: null, usersMark: undefined, takenAtMs: 0 });
-  // The read of the digests never ends here. `digests/writer.test.ts` covers its results.
+  // The read of the digests never ends here. `digests/writer.heavy.test.ts` covers its results.
   const reader = { runOf: () => null, read: () => new Promise(() => undefined), cancel() {} };
   const verifier = new LogVerifier(
     { endpoint, clock, reader, records: { add() {} } } as never,
