@@ -6,7 +6,7 @@ import { z } from 'zod';
 
 /** These choose the tools, the etcd and the inputs of a run, so a repetition needs them too. */
 export const runSetting =
-  /^(PATH|E2D_(BIN|ETCD_BIN_DIR)|FUZZ_SEED|TEST_(FAULTS_NODE|NODE|LONG|PROPERTY_SEED|CHROMIUM))$/;
+  /^(PATH|E2D_(BIN|ETCD_BIN_DIR|TEST_SETUPS)|FUZZ_SEED|TEST_(FAULTS_NODE|NODE|LONG|PROPERTY_SEED|CHROMIUM))$/;
 
 const recordSchema = z.object({ file: z.string(), settings: z.record(z.string(), z.string()) });
 
@@ -72,8 +72,8 @@ export default class FailedFilesReporter implements Reporter {
   }
 
   #pathOf({ relativeModuleId }: TestModule): string {
-    // npm and npx each extend PATH in their own way, so it does not tell two runs apart.
-    const key = JSON.stringify([relativeModuleId, { ...this.#settings, PATH: '' }]);
+    // npm and npx each extend PATH in their own way, so only the Node.js on it counts.
+    const key = JSON.stringify([relativeModuleId, { ...this.#settings, PATH: process.version }]);
     return join(this.#directory, `${createHash('sha256').update(key).digest('hex')}.json`);
   }
 }
