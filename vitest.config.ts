@@ -126,7 +126,12 @@ export default defineConfig({
         include: [mocksIn(unitTests)],
         exclude: [heavyTests, simulationTests],
       }),
-      separate({ ...quick, name: 'paths', include: [pathsTest], globalSetup: withEtcd }),
+      separate({
+        ...queue(0, 3, 'test/support/timer-slack.ts'),
+        name: 'paths',
+        include: [pathsTest],
+        globalSetup: withEtcd,
+      }),
       shared({ ...computing, name: 'heavy', include: [heavyTests], exclude: [mockingTests] }),
       mocking({ ...computing, name: 'heavy-mocks', include: ['test/**/*.heavy.mocks.test.ts'] }),
       shared({
