@@ -430,6 +430,8 @@ export interface BackupHealthReport {
   readonly isUnknownTooLong?: true;
   /** No node has the encryption key, so the backup is unhealthy even without new writes (S34). */
   readonly lacksKey?: true;
+  /** S34: this node encrypts with `keyId`, and lacks keys that no operator has retired. */
+  readonly keyChange?: { readonly keyId: string; readonly missingKeyIds: readonly string[] };
 }
 
 /** The change log since the newest snapshot, as seen by the node that writes it. */

@@ -64,7 +64,7 @@ export function isListedAsEncrypted(entry: SnapshotEntry | undefined): entry is 
   return entry?.kind === 'e2d' && entry.record.encryptionKeyId !== null;
 }
 
-type EncryptedEntry = E2dEntry & { readonly record: { readonly encryptionKeyId: string } };
+export type EncryptedEntry = E2dEntry & { readonly record: { readonly encryptionKeyId: string } };
 
 /** S34: says why an unencrypted backup is not trusted, without a final period. */
 export function distrustOf(subject: string): string {

@@ -24,6 +24,8 @@ export interface RetentionRequest extends Partial<Pick<StoreContents, 'logs' | '
   readonly underTestId?: string | null;
   /** The ids of the snapshots that have a change log. */
   readonly chained?: ReadonlySet<string>;
+  /** The ids of snapshots that stay with their change logs under any policy, and the reasons. */
+  readonly held?: ReadonlyMap<string, string>;
   /** An operator has asked to prune even if the plan would be refused. */
   readonly force?: boolean;
 }
@@ -83,11 +85,16 @@ const MASS_PRUNE_THRESHOLD = 5;
  * snapshot old (see `agesOf`).
  */
 export function planRetention(request: RetentionRequest): RetentionPlan {
-  const { policy, lineage, force = false } = request;
+  const { policy, lineage, held, force = false } = request;
   const facts = factsOf(request);
   const { entries } = facts;
   const window = windowUnder(policy, facts);
-  const kept = withDescent(keptUnder(policy, facts, window), facts, request);
+  const wanted = new Map(keptUnder(policy, facts, window));
+  for (const entry of entries) {
+    const reason = held?.get(entry.id);
+    if (reason !== undefined && !wanted.has(entry)) wanted.set(entry, reason);
+  }
+  const kept = withDescent(wanted, facts, request);
   const verdicts = entries.map((entry): Verdict => {
     const reason = kept.get(entry);
     return reason === undefined
@@ -102,7 +109,10 @@ export function planRetention(request: RetentionRequest): RetentionPlan {
     );
     const keepsLog = (entry: E2dEntry) =>
       kept.has(entry) &&
-      (entry === growing || facts.ofClones.has(entry) || window.withLog.has(entry));
+      (entry === growing ||
+        held?.has(entry.id) ||
+        facts.ofClones.has(entry) ||
+        window.withLog.has(entry));
     const unchained = entries.filter((entry) => facts.chained.has(entry.id) && !keepsLog(entry));
     return { verdicts, unchained: unchained.map(({ id }) => id), refusal: null };
   }

@@ -436,6 +436,17 @@ export const snapshotCommands: readonly Command[] = [
     load: () => import('./delete.ts'),
   },
   {
+    words: ['snapshot', 'retire-key'],
+    needsCurrentStore: true,
+    summary: 'confirm that an old encryption key is no longer needed',
+    flags: { ...store, ...nodeSelectionFlags },
+    argument: { name: 'KEY_ID' },
+    examples: [
+      { does: 'Confirm a change of the key', line: 'e2d snapshot retire-key 3f9a1c0b7d2e4a68' },
+    ],
+    load: () => import('./retire-key.ts'),
+  },
+  {
     words: ['snapshot', 'restore'],
     summary: 'restore a snapshot into the data directory of a stopped node',
     flags: {

@@ -53,6 +53,7 @@ export function describeBackup({ snapshots }: Pick<BackupStatus, 'snapshots'>): 
 function describeHealth(health: BackupHealthReport, tests: RestoreTests): string {
   const { behindMs, limitMs, restorableRevision: revision, checkedAgoMs } = health;
   if (health.lacksKey) return 'UNHEALTHY, stopped because the encryption key is missing';
+  if (health.keyChange) return 'UNHEALTHY, the encryption key has changed';
   const verdict = backupVerdict(health, tests);
   if (isUnknown(verdict)) return describeUnknown(verdict, formatAge);
   const ago = checkedAgoMs < 1_000 ? null : `${formatAge(checkedAgoMs)} ago`;

@@ -1,7 +1,7 @@
 import { externalLineages } from '../../../machines/backup/graph/graph.ts';
 import { seriesOf } from '../../../machines/backup/graph/series.ts';
 import { showsRestore } from '../../../machines/backup/graph/timeline.ts';
-import type { Series } from '../../../machines/backup/snapshot-record.ts';
+import type { Series, SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import {
   type Doubt,
   doubtFromStatus,
@@ -43,9 +43,10 @@ export async function lineageToContinue(
   if (found.kind === 'none') return unproved(found.reason);
   const { evidence, claim } = found;
   const { entries } = await store.catalogue.list({ signal });
-  const isStored = externalLineages(entries).some(({ name }) => name === evidence.lineage);
+  const stored = externalLineages(entries).find(({ name }) => name === evidence.lineage);
   const doubt =
-    doubtFromStatus(evidence, status) ?? (isStored ? null : unproved('it has no snapshot'));
+    doubtFromStatus(evidence, status) ??
+    (stored ? doubtFromKeys(stored.newest.record, store) : unproved('it has no snapshot'));
   if (doubt !== null) {
     return { ...doubt, text: `lineage ${evidence.lineage} cannot be continued: ${doubt.text}` };
   }
@@ -53,6 +54,14 @@ export async function lineageToContinue(
   return unproved(
     `another e2d has claimed lineage ${evidence.lineage}, or the backup store has no conditional writes`,
   );
+}
+
+/** S34: without its key, a lineage cannot be compared with etcd. */
+function doubtFromKeys({ encryptionKeyId }: SnapshotRecord, { keys }: StoreView): Doubt | null {
+  const ids = keys.map(({ id }) => id);
+  if (encryptionKeyId === null || ids.includes(encryptionKeyId)) return null;
+  const configured = ids.join(', ') || 'none';
+  return unproved(`it needs the encryption key ${encryptionKeyId} (configured: ${configured})`);
 }
 
 /**

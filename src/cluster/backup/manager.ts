@@ -44,6 +44,7 @@ import { StoreMemory } from './listing/store-memory.ts';
 import { distrustUnencrypted } from './listing/unencrypted-backups.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
 import { BackupHealth } from './reports/backup-health.ts';
+import { KeyChangeWatch } from './reports/key-change.ts';
 import { restoreTestStatus } from './reports/restore-test-status.ts';
 import { SnapshotProgress } from './reports/snapshot-progress.ts';
 import { type BackupInputs, snapshotState } from './reports/snapshot-status.ts';
@@ -77,6 +78,8 @@ export class StoreManager implements SnapshotManager {
   readonly #taker: SnapshotTaker;
   readonly #progress: SnapshotProgress;
   readonly #waits: StoreWaits;
+  readonly #keys: KeyChangeWatch;
+  #opened: OpenSnapshots | null = null;
   #opening: Promise<OpenSnapshots> | null = null;
   #schedule: SnapshotSchedule | null = null;
   /** The store is read every few seconds, so problems of the previous read are not logged again. */
@@ -99,6 +102,7 @@ export class StoreManager implements SnapshotManager {
     this.#continuousBackup = changes;
     const compare = this.compare.bind(this);
     this.#progress = new SnapshotProgress(deps.clock);
+    this.#keys = new KeyChangeWatch(deps.onProblem);
     this.#waits = new StoreWaits(deps.clock);
     const parts = { memory, changes, reader, progress: this.#progress };
     this.#taker = new SnapshotTaker({ ...deps, ...parts, open, compare, onTaken });
@@ -130,7 +134,8 @@ export class StoreManager implements SnapshotManager {
       (objects) => this.#waits.watch(objects),
     );
     try {
-      return await this.#opening;
+      this.#opened = await this.#opening;
+      return this.#opened;
     } catch (error) {
       this.#opening = null;
       throw error;
@@ -156,6 +161,7 @@ export class StoreManager implements SnapshotManager {
   /** Called on each step of the chart. Returns what is to be logged about the backup. */
   noteStep(snapshot: NodeSnapshot): readonly LogEvent[] {
     this.expectLastSnapshot(snapshot);
+    this.#keys.check(this.#opened, snapshot.context.identity.lineage);
     return [
       ...this.#waits.logEvents(),
       ...this.#progress.logEvents(),
@@ -175,7 +181,10 @@ export class StoreManager implements SnapshotManager {
       storeAges: this.#watch.ages(),
       continuity: this.#continuity.report(),
       storing: this.#continuousBackup.report(),
-      backupHealth,
+      backupHealth: {
+        ...backupHealth,
+        ...this.#keys.check(this.#opened, context.identity.lineage),
+      },
     };
   }
 

@@ -5,6 +5,7 @@ import {
   withAliveRecords,
 } from '../../../../machines/backup/graph/alive-records.ts';
 import { snapshotsOf } from '../../../../machines/backup/graph/graph.ts';
+import { parseRetiredKeyName, type RetiredKey } from '../../../../machines/backup/key-change.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../../../../machines/backup/snapshot-entry.ts';
 import {
   parseSnapshotId,
@@ -68,6 +69,8 @@ export interface Listing {
   readonly alive?: readonly AliveRecord[];
   /** The restore tests that have started and may still be running. Absent if there are none. */
   readonly testMarkers?: readonly TestMarker[];
+  /** Absent if there are none. */
+  readonly retiredKeys?: readonly RetiredKey[];
 }
 
 export interface UnfinishedUpload {
@@ -190,6 +193,7 @@ export class Catalogue {
       entries.push({ kind: 'single', id, takenAt, storedBytes });
     }
     const alive = objects.flatMap(({ key }) => parseAliveRecordKey(key) ?? []);
+    const retiredKeys = objects.flatMap(({ key }) => parseRetiredKeyName(key) ?? []);
     const testMarkers = objects.flatMap(({ key }) => parseTestMarkerKey(key) ?? []);
     const ordered = withAliveRecords(sortSnapshots(entries), alive, (lineage) =>
       listedShutdown(objects, lineage),
@@ -205,6 +209,7 @@ export class Catalogue {
     this.lastListing = {
       mark,
       ...(alive.length > 0 && { alive }),
+      ...(retiredKeys.length > 0 && { retiredKeys }),
       ...(testMarkers.length > 0 && { testMarkers }),
       ...(hidden.warnings.length > 0 && { warnings: hidden.warnings }),
       names: [...found.map(({ id }) => id), ...(single === null ? [] : [single.name])].sort(),

@@ -7,6 +7,8 @@ export type RestoreTests = Pick<SnapshotReport, 'proof' | 'proofOverdue' | 'proo
 export function backupVerdict(health: BackupHealthReport, tests: RestoreTests): BackupVerdict {
   const { behindMs, limitMs, restorableRevision, checkedAgoMs } = health;
   if (health.lacksKey) return { state: 'unhealthy', checkedAgoMs };
+  // S34: the key that the operator has kept may not open the new backups.
+  if (health.keyChange) return { state: 'unhealthy', checkedAgoMs };
   if (health.unknown !== undefined) return health.unknown;
   if (behindMs === null) return unknown(notComparedYet, 0);
   if (behindMs > limitMs) return { state: 'unhealthy', checkedAgoMs };

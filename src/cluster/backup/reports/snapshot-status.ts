@@ -21,6 +21,7 @@ import { formatDuration } from '../../../base/config/durations.ts';
 import { say } from '../../../base/errors/say.ts';
 import type { ContinuityReport } from '../change-log/continuity-watch.ts';
 import type { StoreUsageReport } from '../change-log/continuous-backup.ts';
+import { keyChangeWarnings } from './key-change.ts';
 import { failedRestoreTestWarning } from './restore-test-status.ts';
 
 type AgeClock = Pick<Clock, 'nowMs' | 'wallTime'>;
@@ -139,9 +140,11 @@ export function snapshotWarnings(report: SnapshotReport | null): readonly string
   if (report === null) return [];
   const lagMessage = report.health === undefined ? null : backupLagWarning(report.health);
   const overdue = overdueTestWarning(report);
-  if (report.state === 'idle') return [lagMessage, overdue].filter((warning) => warning !== null);
+  const ofKeys = keyChangeWarnings(report.health);
+  if (report.state === 'idle')
+    return [...ofKeys, lagMessage, overdue].filter((warning) => warning !== null);
   const { failures, fault, proof, proofFault, retention } = report;
-  const warnings: string[] = [...changesWarnings(report)];
+  const warnings: string[] = [...ofKeys, ...changesWarnings(report)];
   if (failures > 0) {
     const subject = failures === 1 ? 'the last snapshot' : `the last ${failures} snapshots`;
     warnings.push(

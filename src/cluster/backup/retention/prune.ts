@@ -3,6 +3,7 @@ import { isListedAsEncrypted } from '../../../../machines/backup/encryption.ts';
 import { ownAncestorsOf } from '../../../../machines/backup/graph/copies.ts';
 import { lineagesIn, snapshotsOf } from '../../../../machines/backup/graph/graph.ts';
 import { historiesIn } from '../../../../machines/backup/graph/histories.ts';
+import { lastBeforeKeyChange } from '../../../../machines/backup/key-change.ts';
 import {
   agesOf,
   planRetention,
@@ -196,7 +197,9 @@ async function planPruning(
   // A node knows which test it runs. A command learns it from the backup store.
   const { underTestId = snapshotUnderTest(listing, request) } = request;
   const chained = new Set(changeLogs.keys());
-  const retention = { ...request, ...backup.contents, policy, underTestId, chained };
+  const keyIds = keys.map(({ id }) => id);
+  const held = lastBeforeKeyChange(listing, { lineage, keyIds, chained });
+  const retention = { ...request, ...backup.contents, policy, underTestId, chained, held };
   // Only its change log shows that another writer is still running.
   const ancestors = prunedAncestors(retention);
   const planAmong = async (some: readonly SnapshotEntry[]) => {
