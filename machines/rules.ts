@@ -60,6 +60,7 @@ export const rules = {
   S35: 'A restore is checked against what etcd held.',
   S36: 'Watching etcd does not stop it.',
   S37: 'Following the advice of e2d never deletes an application’s keys without a preview.',
+  S38: 'One member is not the cluster.',
 } as const;
 
 export type RuleId = keyof typeof rules;
