@@ -297,6 +297,7 @@ function statusOf(
     diskFreeBytes: host.disk.freeBytes(),
     memberMetrics: metrics.reports(),
     memberFaults: resources.memberFaults ?? {},
+    unmanagedSuccessors: resources.unmanagedSuccessors,
     search: resources.gossip?.search() ?? null,
     room: quotaUsage.quotaUsage(),
     timers: driver.timers(),

@@ -6,6 +6,19 @@ const inSplit = (test: string) => ({ file: 'test/unit/machines/lifecycle/split.t
 /** Guards that keep two clusters from sharing a Service. */
 export const splitGuards: readonly Guard[] = [
   {
+    id: 'S15-successor-without-e2d',
+    rule: 'S15',
+    guard: "a recovered cluster is also found at a member's address, without gossip",
+    prevents: 'Two clusters accept writes, and no node asks for an operator.',
+    file: 'src/cluster/membership/unmanaged-successors.ts',
+    find: 'displaced.set(member.id, member)',
+    without: 'displaced.delete(member.id)',
+    caughtBy: {
+      file: 'test/unit/tools/simulation/unmanaged-successor.test.ts',
+      test: 'S15: the old nodes report a recovered cluster that runs without e2d',
+    },
+  },
+  {
     id: 'S15-recovery-race',
     rule: 'S15',
     guard: 'a recovery runs only if it wins the claim',

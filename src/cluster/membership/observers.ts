@@ -1,4 +1,5 @@
 import {
+  connect,
   distinctUntilChanged,
   filter,
   map,
@@ -23,6 +24,7 @@ import type { Observers } from '../shared/effects.ts';
 import { probeIntervalFor } from '../shared/probe-intervals.ts';
 import { probeTimeoutMs, probeTiming } from '../shared/probe-timing.ts';
 import type { NodeResources } from '../shared/resources.ts';
+import { trackUnmanagedSuccessors$ } from './unmanaged-successors.ts';
 
 const probeDelayMs = 100;
 const successorProbeDelayMs = 3_000;
@@ -66,6 +68,7 @@ function observeMembers(resources: NodeResources): Observable<NodeEvent> {
     tap(({ faults }) => {
       resources.memberFaults = faults;
     }),
+    connect((probes$) => merge(probes$, trackUnmanagedSuccessors$(probes$, resources))),
     map(({ atMs, members, asked: probed, statuses, progress }) =>
       'members' in members
         ? {

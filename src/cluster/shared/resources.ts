@@ -29,6 +29,14 @@ export interface UngossipedEtcd {
   readonly clusterId: ClusterId | null;
 }
 
+/** An etcd without a running e2d, with whose cluster an operator has replaced this node's. */
+export interface UnmanagedSuccessor {
+  /** The name of the member that had its address. */
+  readonly name: string;
+  readonly url: string;
+  readonly clusterId: ClusterId;
+}
+
 export type LifecycleHookActors = Pick<Effects, 'completeHook' | 'extendHook' | 'handOverMember'> &
   Pick<Observers, 'observeInstance'>;
 
@@ -97,6 +105,8 @@ export interface NodeResources<HostType = unknown> {
   gossipWarnings?: readonly string[];
   /** Why members did not answer their latest probe. Only status uses this. */
   memberFaults?: Readonly<Record<MemberId, ErrorInfo>>;
+  /** Those that answered their latest probe. Only status uses this. */
+  unmanagedSuccessors?: readonly UnmanagedSuccessor[];
   /** True if this node's etcd runs, or would start, with `--max-learners=0`. */
   forbidsLearners?: boolean;
   /** The sum of the delays of our own event loop (S17). */

@@ -76,6 +76,7 @@ import {
   refusedDepartureWarning,
 } from '../../cluster/membership/member-reports.ts';
 import type { GossipSearch } from '../../cluster/shared/gossip.ts';
+import type { UnmanagedSuccessor } from '../../cluster/shared/resources.ts';
 import { tlsMigrationBlocker, tlsProgress } from '../../cluster/tls-migration/report.ts';
 import type { PendingTimer } from '../driver/driver.ts';
 import {
@@ -89,7 +90,7 @@ import { foreignNodesWarning } from './foreign-nodes-warning.ts';
 import { failsHandshake } from './health.ts';
 import { describeNextStep, isStuck, type NextStepInputs } from './next-step.ts';
 import { pauseReport } from './pause.ts';
-import { rivalWarning } from './rival-warning.ts';
+import { rivalWarning, unmanagedSuccessorWait } from './rival-warning.ts';
 import { sharedHostWarning } from './shared-host-warning.ts';
 import { splitReport } from './split.ts';
 import { failedStartWait, type PreviousFailure, waitWithoutEvidence } from './unknown-waits.ts';
@@ -127,6 +128,7 @@ export interface StatusInputs extends BackupInputs, VerdictInputs {
   readonly forbidsLearners?: boolean | undefined;
   readonly memberMetrics?: readonly MemberMetricsReport[];
   readonly memberFaults?: Readonly<Record<MemberId, ErrorInfo>>;
+  readonly unmanagedSuccessors?: readonly UnmanagedSuccessor[] | undefined;
   readonly storeAges?: StoreAges;
   readonly group?: GroupStatus | undefined;
   /** The chart's pending timers. */
@@ -412,6 +414,8 @@ function waitReport(
   verdicts: Verdicts,
 ): StatusReport['waitingFor'] {
   const { memberMetrics = [], distrusted = [] } = inputs;
+  const secondCluster = unmanagedSuccessorWait(inputs.unmanagedSuccessors);
+  if (secondCluster !== null && verdicts.quorum.state === 'held') return secondCluster;
   const plain = inputs.group?.wait ?? failedStartWait(snapshot, inputs) ?? waitingFor(snapshot);
   // Without working certificates, no remedy for a lost quorum helps.
   if (inputs.unusableCertificate && (plain === null || isWaitingForQuorum(snapshot))) {

@@ -20,6 +20,7 @@ export function statusOf(machine: SimulatedMachine, earlier?: NodeSnapshot): Sta
     distrusted: peersReportingQuorum(snapshot.context).filter(({ peerUrl }) =>
       world.distrusts(address, hostOf(peerUrl)),
     ),
+    unmanagedSuccessors: e2dProcess.node.resources.unmanagedSuccessors,
     search: null,
     room: null,
     warnings: e2dProcess.host.snapshots?.warnings() ?? [],
