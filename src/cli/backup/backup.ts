@@ -22,6 +22,7 @@ import { helpOf, usageError } from '../own-flags.ts';
 import { addNodeFlags } from '../status/node-flags.ts';
 import { listenForStop } from '../stop-signals.ts';
 import { externalEtcdOf } from './external-etcd.ts';
+import { listenerInPod } from './pod-addresses.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   const { config, credentials, logging } = await loadBackupConfig(invocation);
@@ -74,7 +75,7 @@ async function loadBackupConfig(invocation: Invocation) {
   // A wrong file is reported now, and not only in the log of a running service.
   await Promise.all([credentials(), readKeys(snapshots.readKeyFiles)]);
   const podFiles = podOf(environment.env) ? Object.values(files).flatMap((one) => one ?? []) : [];
-  const http = httpOf(values);
+  const http = listenerInPod(httpOf(values), environment.env);
   const config = { endpoints: urls, clientCertFile, podFiles, stateDir, http, snapshots };
   return { config, credentials, logging: loggingOf(values, environment) };
 }

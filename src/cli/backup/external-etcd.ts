@@ -15,6 +15,7 @@ import type { Invocation } from '../command.ts';
 import { commandFlag, helpOf, usageError } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { endpointList } from './endpoints-flag.ts';
+import { endpointsVariable } from './pod-addresses.ts';
 
 /** The paths of the PEM files with which a command reaches etcd. */
 export type ClientFiles = {
@@ -50,7 +51,8 @@ export function externalEtcdOf(invocation: Invocation, settings: Settings): Exte
     const problem = '--client-cert (ETCDCTL_CERT) and --client-key (ETCDCTL_KEY) need each other.';
     throw usageError(problem, invocation);
   }
-  const list = (commandFlag('etcd-endpoints', invocation) as string) ?? variable('ENDPOINTS');
+  const list =
+    (commandFlag('etcd-endpoints', invocation) as string) ?? endpointsVariable(environment.env);
   const urls = urlsIn(list, { usesTls: (ca ?? certificate) !== undefined }, invocation);
   const login = loginOf(settings, variable, invocation);
   const credentials = async () => {

@@ -1,6 +1,7 @@
 import type { Environment } from '../../base/config/variables.ts';
 import { isBackupStateDir } from '../../node/backup-only/state-dir.ts';
 import type { Command, Invocation } from '../command.ts';
+import { endpointsVariable } from './pod-addresses.ts';
 
 const targets = ['etcd-endpoints', 'endpoint', 'host', 'client-addr', 'data-dir', 'state-dir'];
 
@@ -11,8 +12,9 @@ const targets = ['etcd-endpoints', 'endpoint', 'host', 'client-addr', 'data-dir'
 export async function impliedFlags(
   { words: [name] }: Command,
   { flags, args }: Pick<Invocation, 'flags' | 'args'>,
-  { ETCDCTL_ENDPOINTS: endpoints, E2D_STATE_DIR: stateDir }: Environment,
+  env: Environment,
 ): Promise<readonly string[]> {
+  const [endpoints, stateDir] = [endpointsVariable(env), env['E2D_STATE_DIR']];
   const given = flags.given.filter(({ option }) => targets.includes(option));
   // Suggested commands repeat the implied state dir.
   const hasTarget =

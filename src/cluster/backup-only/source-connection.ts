@@ -153,7 +153,13 @@ function replaces(
   { others, urls }: { readonly others: readonly OpenSource[]; readonly urls: readonly string[] },
 ): boolean {
   const agreeing = others.filter((other) => other.status.clusterId === source.status.clusterId);
-  return hasEarlierPeerUrl(source, cluster) || agreeing.length * 2 > urls.length;
+  const votes = countEndpoints(agreeing.map(({ endpoint }) => endpoint.url));
+  return hasEarlierPeerUrl(source, cluster) || votes * 2 > countEndpoints(urls);
+}
+
+/** A port on loopback counts once, although it is listed for both IP families. */
+function countEndpoints(urls: readonly string[]): number {
+  return new Set(urls.map((url) => url.replace('//[::1]:', '//127.0.0.1:'))).size;
 }
 
 function hasEarlierPeerUrl({ reading }: OpenSource, cluster: KnownCluster | null): boolean {

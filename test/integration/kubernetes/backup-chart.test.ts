@@ -7,7 +7,9 @@ import { z } from 'zod';
 import { readProjectFile } from '../../architecture/project-files.ts';
 import { BackupProcess } from '../../support/backup-process.ts';
 import { callE2d } from '../../support/call-e2d.ts';
+import { CertificateAuthority } from '../../support/certificates.ts';
 import { TestCluster } from '../../support/cluster.ts';
+import { freePort } from '../../support/free-port.ts';
 import { type ChartValues, hasHelm, renderBackupChart } from '../../support/kubernetes/helm.ts';
 import { startPlainEtcd } from '../../support/plain-etcd.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -69,6 +71,16 @@ describe.skipIf(!hasHelm)('the backup chart', () => {
     expect(() => render({ preset: 'k3s', ...values })).toThrow(message);
   });
 
+  test.each([
+    [{ preset: 'rke2' }, ['DAC_OVERRIDE']],
+    [{ preset: 'rke2', podSecurityContext: { runAsUser: 998 } }, undefined],
+    [{ preset: 'kubeadm' }, undefined],
+  ])('with %j adds the capabilities %j', (values, add) => {
+    expect(render(values).pod.containers[0]['securityContext']).toEqual(
+      expect.objectContaining({ capabilities: { drop: ['ALL'], ...(add && { add }) } }),
+    );
+  });
+
   test('keeps the key for reading when encryption is turned off', () => {
     const backup = { url, encryption: false, encryptionKeySecret: 'key' };
     expect(render({ preset: 'k3s', backup }).env).toMatchObject({
@@ -91,26 +103,41 @@ describe.skipIf(!hasHelm)('the backup chart', () => {
     if (check.error === undefined) expect(check.status, `${check.stderr}`).toBe(0);
   });
 
-  test('skips a restore test that does not fit, and restores keys without flags', async () => {
+  test('on IPv6, skips a restore test that does not fit, and restores keys without flags', async () => {
     const cluster = new TestCluster({ size: 1 });
     onTestFinished(() => cluster.destroy());
     const node = cluster.node(0);
     const binDir = process.env['E2D_ETCD_BIN_DIR'] ?? '';
-    await startPlainEtcd(cluster, node, binDir);
+    const at = (name: string) => join(directory, name);
+    const ca = new CertificateAuthority();
+    const { certificate, key } = ca.issue('etcd', ['::1']);
+    writeFileSync(at('ca.crt'), ca.certificate);
+    writeFileSync(at('tls.crt'), certificate);
+    writeFileSync(at('tls.key'), key);
+    const [etcdPort, httpPort] = [await freePort('::'), await freePort('::')];
+    const flags = [
+      `--listen-client-urls=http://${node.endpoint},https://[::1]:${etcdPort}`,
+      ...['--cert-file', at('tls.crt'), '--key-file', at('tls.key')],
+    ];
+    await startPlainEtcd(cluster, node, binDir, { flags });
     const etcdctl = (...args: string[]) =>
       String(execFileSync(join(binDir, 'etcdctl'), [`--endpoints=${node.endpoint}`, ...args]));
     etcdctl('put', '/app/a', 'kept');
-    const at = (name: string) => join(directory, name);
     mkdirSync(at('store'));
     writeFileSync(at('key'), randomBytes(32));
     // A restore test needs about 410 MiB, and 128 MiB stay free.
     execFileSync('fallocate', ['--posix', '--length', '500MiB', at('filler')]);
     const config = { 'snapshot-verify-interval': '4s' };
+    const http = { expose: true, port: httpPort };
     const env = {
-      ...render({ endpoints: [`http://${node.endpoint}`], config, scratch: { size: '1Gi' } }).env,
+      ...render({ preset: 'k3s', config, http, scratch: { size: '1Gi' } }).env,
+      POD_IP: '::1',
+      ETCDCTL_ENDPOINTS: `https://127.0.0.1:${etcdPort}`,
+      ETCDCTL_CACERT: at('ca.crt'),
+      ETCDCTL_CERT: at('tls.crt'),
+      ETCDCTL_KEY: at('tls.key'),
       E2D_CONTAINER: 'true',
       E2D_DATA_DIR: directory,
-      E2D_HTTP_ADDR: `${node.host}:7982`,
       E2D_SNAPSHOT_BACKUP_URL: `file://${at('store')}`,
       E2D_SNAPSHOT_ENCRYPTION_KEY_FILE: at('key'),
     };
@@ -124,6 +151,7 @@ describe.skipIf(!hasHelm)('the backup chart', () => {
 
     etcdctl('del', '/app/a');
     await backup.hasStored(3);
+    expect(await (await fetch(`http://[::1]:${httpPort}/metrics`)).text()).toContain('e2d_up');
     onTestFinished(() => void vi.unstubAllEnvs());
     for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
     vi.stubEnv('E2D_STATE_DIR', backup.stateDir);

@@ -12,7 +12,7 @@ imagePullSecrets: []
 # files of the API server's credentials for etcd. For any other etcd, set endpoints and tls.
 preset: ""
 
-# etcd's client URLs, such as [https://10.0.0.4:2379]. A preset uses https://127.0.0.1:2379.
+# etcd's client URLs, such as [https://10.0.0.4:2379]. A preset uses port 2379 on 127.0.0.1 or ::1.
 endpoints: []
 
 tls:
@@ -83,8 +83,8 @@ podLabels: {}
 podAnnotations: {}
 
 # The user is 1000, or root with a preset, because only the owner can read etcd's client key.
-# - With RKE2's CIS profile, set runAsUser to the output of "id -u etcd" on the nodes.
-# - If SELinux denies access to the files, set seLinuxOptions to a type that may read them.
+# If SELinux denies access to the files, set seLinuxOptions to a type that may read them. On RKE2,
+# that is { type: rke2_service_t }.
 podSecurityContext:
   runAsGroup: 1000
   fsGroup: 1000

@@ -87,3 +87,15 @@ test.each([
   const { endpoint } = await openSource({ urls, clock, dial }, known, signal);
   expect([endpoint.url, ...connected]).toEqual([expected, expected]);
 });
+
+test('a new cluster on loopback needs to answer in only one IP family', async () => {
+  const urls = ['https://127.0.0.1:1', 'https://[::1]:1'];
+  const refuse = () => Promise.reject(new EtcdError('unavailable', 'refused'));
+  const dial = async (url: string) => ({
+    ...endpointWith(url === urls[0] ? async () => null : refuse),
+    url,
+  });
+  const cluster = { clusterId: 'c0', members: [] };
+  const known = { failedUrl: undefined, foreign: new Map(), cluster };
+  expect((await openSource({ urls, clock, dial }, known, signal)).status.clusterId).toBe('c1');
+});

@@ -18,3 +18,6 @@ rke2:
   nodeLabel: node-role.kubernetes.io/etcd
   directory: /var/lib/rancher/rke2/server/tls/etcd
   files: { ca.crt: server-ca.crt, tls.crt: client.crt, tls.key: client.key }
+  # With the CIS profile, the key belongs to root, or to the user etcd if the node ever ran a release
+  # before 1.33.4 and its backports.
+  rootCapabilities: [DAC_OVERRIDE]

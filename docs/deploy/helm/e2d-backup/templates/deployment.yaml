@@ -85,11 +85,17 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: POD_NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            - name: POD_IP
+              valueFrom: { fieldRef: { fieldPath: status.podIP } }
             # The file system does not show the volume's limit.
             - name: POD_SCRATCH_BYTES
               value: {{ trimSuffix "Gi" .Values.scratch.size | atoi | mul 1073741824 | quote }}
             - name: ETCDCTL_ENDPOINTS
               value: {{ join "," .Values.endpoints | default "https://127.0.0.1:2379" | quote }}
+            {{- if not .Values.endpoints }}
+            # Makes e2d also try ::1, where etcd listens in an IPv6 cluster.
+            - { name: POD_ETCD_ON_LOOPBACK, value: "true" }
+            {{- end }}
             {{- if or $preset $secrets.tls }}
             - { name: ETCDCTL_CACERT, value: /secrets/tls/ca.crt }
             - { name: ETCDCTL_CERT, value: /secrets/tls/tls.crt }
@@ -121,7 +127,11 @@ spec:
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
+            capabilities:
+              drop: [ALL]
+              {{- if and $preset.rootCapabilities (not $context.runAsNonRoot) }}
+              add: {{ toJson $preset.rootCapabilities }}
+              {{- end }}
           terminationMessagePolicy: FallbackToLogsOnError
           volumeMounts:
             # One limit covers e2d and the commands in "kubectl exec".
