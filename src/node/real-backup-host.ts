@@ -24,7 +24,7 @@ export function realBackupHost(deps: BackupHostDeps): BackupHost {
     clock: deps.clock,
     openSnapshots,
     record: storeRecordAt(deps.node),
-    environment: { scan: databaseScanIn(deps.stateDir) },
+    environment: { scan: databaseScanIn(deps.stateDir), spoolDir: deps.stateDir },
     files: segmentFilesIn(deps.stateDir),
     warnOfSecrets: secretsWarning(),
     etcdVersion: async (signal) => (await deps.binaries(signal)).version,

@@ -31,6 +31,7 @@ import { secretGuards } from './secret-guards.ts';
 import { shutdownGuards } from './shutdown-guards.ts';
 import { sizeGuards } from './size-guards.ts';
 import { splitGuards } from './split-guards.ts';
+import { streamGuards } from './stream-guards.ts';
 import { undoneRestoreGuards } from './undone-restore-guards.ts';
 import { usageGuards } from './usage-guards.ts';
 import { verificationGuards } from './verification-guards.ts';
@@ -70,6 +71,7 @@ export const guards: readonly Guard[] = [
   ...versionGuards,
   ...wiringGuards,
   ...writerGuards,
+  ...streamGuards,
   ...adoptionGuards,
   ...backupOnlyGuards,
   ...splitGuards,

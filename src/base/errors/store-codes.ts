@@ -19,6 +19,11 @@ export const storeCodes = {
     sentence: 'The object already exists in the backup store, and was not overwritten.',
     remedy: 'No action is needed. Another e2d wrote it.',
   },
+  E2D_READ_POSTPONED: {
+    exit: 1,
+    sentence: "e2d stopped reading etcd's database, so that etcd keeps accepting writes.",
+    remedy: "Try again later. If it repeats, add scratch space or raise etcd's quota.",
+  },
   E2D_STORE_FAILED: {
     exit: 1,
     sentence: 'A request to the backup store failed.',

@@ -4,6 +4,13 @@ import { join } from 'node:path';
 /** For what e2d writes without a check: the event log, and the shortest queue of changes. */
 const marginBytes = 128 * 2 ** 20;
 
+let unnamedBytes = 0;
+
+/** Counts this process's files that no directory lists. A negative number gives space back. */
+export function countUnnamedBytes(bytes: number): void {
+  unnamedBytes += bytes;
+}
+
 /**
  * Returns how much the backup chart's pod may still write to a directory, or else Infinity. The
  * file system does not show the limit of an emptyDir, and the kubelet enforces it by eviction.
@@ -14,7 +21,7 @@ export async function scratchBytesLeft(directory: string): Promise<number> {
   // The volume is also mounted as /tmp, so the path does not tell.
   const { dev } = await stat(volume);
   if ((await stat(directory)).dev !== dev) return Infinity;
-  return Math.max(0, Number(limit) - marginBytes - (await usedBytes(volume, dev)));
+  return Math.max(0, Number(limit) - marginBytes - unnamedBytes - (await usedBytes(volume, dev)));
 }
 
 /** Counts blocks, as the kubelet does. Other work may remove files meanwhile. */

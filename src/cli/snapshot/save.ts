@@ -1,4 +1,5 @@
-import { readdir, rm, stat } from 'node:fs/promises';
+import { access, constants, readdir, rm, stat } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import { storedLineageState } from '../../../machines/backup/stored-lineage.ts';
@@ -152,6 +153,7 @@ async function saveIntoStore(
       requiredSize: cluster.requiredSize,
       endpoint: etcd,
       trigger: 'request',
+      environment: { spoolDir: await spoolDirOf(session) },
       clock: systemClock,
       signal,
       onProblem: (message) => terminal.err(`Warning: ${message}\n`),
@@ -161,6 +163,12 @@ async function saveIntoStore(
     const { place } = snapshots.catalogue.store.objects;
     return printSaved({ place, record, isNew: true }, tookMs, invocation);
   });
+}
+
+/** Prefers the node's state directory, because the temporary one is often in memory. */
+function spoolDirOf({ values, environment }: Session): Promise<string> {
+  const { stateDir } = resolvePaths(values, environment);
+  return access(stateDir, constants.W_OK).then(() => stateDir, tmpdir);
 }
 
 /**

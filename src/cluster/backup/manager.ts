@@ -155,7 +155,11 @@ export class StoreManager implements SnapshotManager {
   }
 
   warnings(): readonly StatusWarning[] {
-    return [...this.#watch.warnings(), ...warningsOfKind('backup-store', [this.#waits.warning()])];
+    return [
+      ...this.#watch.warnings(),
+      ...warningsOfKind('backup-store', [this.#waits.warning()]),
+      ...warningsOfKind('backup', [this.#reader.warning()]),
+    ];
   }
 
   /** Called on each step of the chart. Returns what is to be logged about the backup. */

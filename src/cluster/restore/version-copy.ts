@@ -140,7 +140,7 @@ function sourceOfCopy(
   localEtcd: EtcdEndpoint,
 ): SnapshotSource {
   return {
-    ...snapshotSourceOf(localEtcd),
+    members: snapshotSourceOf(localEtcd).members,
     status: async () => ({ revision, raftTerm: 0, raftAppliedIndex: 0, version }),
     stream: async () => {
       const { size } = await stat(file);

@@ -64,7 +64,7 @@ export function statusFromWire(response: IStatusResponse): StatusResponse {
  * Parses an alarm from a status error, which is the text form of etcd's alarm message. The text
  * omits a member id of 0, which means that the `corrupt` alarm applies to the whole cluster.
  */
-function alarmFromWire(error: string): readonly Alarm[] {
+export function alarmFromWire(error: string): readonly Alarm[] {
   const [, memberId = '0', kind] = /(?:memberID:(\d+)\s+)?alarm:(\w+)/.exec(error) ?? [];
   if (kind === undefined) return [];
   return [{ memberId: idFromWire(memberId), kind: kind.toLowerCase() }];

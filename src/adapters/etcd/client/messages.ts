@@ -12,6 +12,7 @@ const { root } = protobuf.parse(`
   message StatusResponse {
     MemberHeader header = 1; string version = 2; int64 dbSize = 3; uint64 leader = 4;
     uint64 raftIndex = 5; uint64 raftTerm = 6; uint64 raftAppliedIndex = 7; bool isLearner = 10;
+    repeated string errors = 8;
   }
   message RangeRequest { bytes key = 1; bool keysOnly = 8; }
   message HashKVRequest { int64 revision = 1; }
@@ -63,6 +64,7 @@ export interface Responses {
     header: Record<'clusterId' | 'memberId' | 'revision', Int64> | null;
     version: string;
     isLearner: boolean;
+    errors: string[];
   };
   HashKVResponse: { hash: number; compactRevision: Int64 };
   LeaseTimeToLiveResponse: Record<'ttl' | 'grantedTtl', Int64>;

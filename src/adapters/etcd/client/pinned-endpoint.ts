@@ -1,7 +1,7 @@
 import { textOf } from '../../../base/errors/e2d-error.ts';
 import { Connection, type ConnectionOptions, currentEndpointTls } from './connection.ts';
 import { createEtcdEndpoint } from './create-endpoint.ts';
-import { idFromWire } from './decode.ts';
+import { alarmFromWire, idFromWire } from './decode.ts';
 import type { CallOptions, EtcdEndpoint, StatusResponse } from './endpoint.ts';
 import { EtcdError, ignoreAuthError, isEtcdAuthError, toEtcdError } from './etcd-error.ts';
 import { dialHttp2 } from './grpc-over-http2.ts';
@@ -124,7 +124,6 @@ class PinnedConnection {
   }
 }
 
-/** It has no alarms, because a backup does not act on them. */
 function statusOf(status: Responses['StatusResponse']): StatusResponse {
   const { header, leader } = status;
   if (header === null) throw new EtcdError('unexpected-answer', 'etcd sent an empty status.');
@@ -140,6 +139,6 @@ function statusOf(status: Responses['StatusResponse']): StatusResponse {
     dbSizeBytes: status.dbSize.toNumber(),
     version: status.version,
     learner: status.isLearner,
-    alarms: [],
+    alarms: status.errors.flatMap(alarmFromWire),
   };
 }

@@ -102,6 +102,8 @@ function asOf(snapshot: E2dEntry, { endpoint, clock, isEtcdHistory }: BackfillDe
     watch: async (request) => upToLast(await endpoint.watch(request)),
     grantedTime: (...args) => endpoint.grantedTime(...args),
     snapshot: (...args) => endpoint.snapshot(...args),
+    ...(endpoint.quotaUsage && { quotaUsage: endpoint.quotaUsage.bind(endpoint) }),
+    ...(endpoint.isDefragmenting && { isDefragmenting: endpoint.isDefragmenting.bind(endpoint) }),
     usersMark: (...args) => endpoint.usersMark(...args),
     linearizableRead: (...args) => endpoint.linearizableRead(...args),
     serializableRead: (...args) => endpoint.serializableRead(...args),

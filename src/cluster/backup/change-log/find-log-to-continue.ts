@@ -23,6 +23,8 @@ interface ClusterLookup extends Bounds {
 interface ContinueOptions extends ClusterLookup {
   readonly snapshots: StoreView & Pick<OpenSnapshots, 'config'>;
   readonly clock: Clock;
+  /** Also continues a change log that is due for a new snapshot. */
+  readonly ofAnyAge?: boolean;
 }
 
 /**
@@ -32,12 +34,12 @@ interface ContinueOptions extends ClusterLookup {
 export async function findLogToContinue(
   stored: StoredLineageState,
   current: Parameters<typeof newestToContinue>[1],
-  { snapshots, clock, ...cluster }: ContinueOptions,
+  { snapshots, clock, ofAnyAge, ...cluster }: ContinueOptions,
 ): Promise<{ readonly record: SnapshotRecord; readonly atMs: number } | null> {
   if (stored.newest === null || isBehind(current, stored.newest.record)) return null;
   const newest = await findLatestLogBase(snapshots, cluster);
   const nowMs = clock.wallTime().getTime();
-  const withinMs = snapshots.config.fullIntervalMs;
+  const withinMs = ofAnyAge ? Infinity : snapshots.config.fullIntervalMs;
   const record = newestToContinue({ ...stored, newest }, current, { nowMs, withinMs });
   if (record === null || !(await endsWithDigest(record, snapshots, cluster))) return null;
   return { record, atMs: clock.nowMs() - Math.max(0, nowMs - Date.parse(record.takenAt)) };

@@ -1,15 +1,23 @@
 import type { MemberStatus } from '../../../../machines/facts.ts';
-import type { EtcdEndpoint, LeaseId } from '../../../adapters/etcd/client/endpoint.ts';
+import type {
+  EtcdEndpoint,
+  LeaseId,
+  StatusResponse,
+} from '../../../adapters/etcd/client/endpoint.ts';
 import { EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import type { WatchedEvent, WatchResponse } from '../../../adapters/etcd/client/watch-messages.ts';
 
 /** What a change log is read from: a running etcd, or the database of one that has stopped. */
 export interface LogSource
-  extends Pick<EtcdEndpoint, 'watch' | 'grantedTime' | 'snapshot' | 'usersMark'> {
+  extends Pick<EtcdEndpoint, 'watch' | 'grantedTime' | 'snapshot' | 'usersMark'>,
+    Partial<Pick<EtcdEndpoint, 'quotaUsage' | 'isDefragmenting'>> {
   readonly isStopped?: true;
   status(
     options?: Parameters<EtcdEndpoint['status']>[0],
-  ): Promise<Pick<MemberStatus, 'revision' | 'raftAppliedIndex' | 'version'>>;
+  ): Promise<
+    Pick<MemberStatus, 'revision' | 'raftAppliedIndex' | 'version'> &
+      Partial<Pick<StatusResponse, 'alarms'>>
+  >;
   linearizableRead(...options: Parameters<EtcdEndpoint['linearizableRead']>): Promise<unknown>;
   serializableRead(...options: Parameters<EtcdEndpoint['serializableRead']>): Promise<unknown>;
 }

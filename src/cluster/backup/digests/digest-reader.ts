@@ -1,12 +1,17 @@
+import { EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import { untilAborted } from '../../../adapters/object-stores/retry.ts';
 import type { Clock } from '../../../base/clock/clock.ts';
 import { deadline, linkedTo } from '../../../base/clock/deadline.ts';
 import { pause } from '../../../base/clock/pause.ts';
+import { textOf } from '../../../base/errors/e2d-error.ts';
 import type { LogSource } from '../change-log/log-source.ts';
+import { streamSourceOf } from '../snapshots/member-snapshot-source.ts';
+import { openGuardedStream } from '../snapshots/stall-guard.ts';
 import type { EtcdRun } from './etcd-run.ts';
 import type { KeyDigests } from './key-digests.ts';
 import { databaseScanIn, type ScanDatabase } from './scan-database.ts';
+import { UnfinishedReads } from './unfinished-reads.ts';
 
 /** Enough for 8 GiB at 3 MB/s. A stream that stops is noticed much sooner. */
 const readTimeoutMs = 3_600_000;
@@ -15,6 +20,8 @@ const longestPauseMs = 120_000;
 const quietMs = 600_000;
 /** How long a read continues without a caller, in case a new watch replaces the old one. */
 const abandonedMs = 15_000;
+const brokenConnection =
+  'the connection to etcd broke. Check whether etcd restarts, or a proxy ends long connections.';
 
 export interface DigestReaderDeps {
   readonly clock: Clock;
@@ -42,6 +49,7 @@ interface KeptDigests {
  */
 export class DigestReader {
   readonly #deps: DigestReaderDeps;
+  readonly #unfinished: UnfinishedReads;
   #connection = new AbortController();
   #kept: KeptDigests | null = null;
   #reading: Promise<unknown> | null = null;
@@ -52,6 +60,12 @@ export class DigestReader {
 
   constructor(deps: DigestReaderDeps) {
     this.#deps = deps;
+    this.#unfinished = new UnfinishedReads(deps.clock);
+  }
+
+  /** Says why reads keep ending early, or returns null. */
+  warning(): string | null {
+    return this.#unfinished.warning({ isAwaited: this.#callers > 0 });
   }
 
   runOf(endpoint: LogSource): EtcdRun | null {
@@ -104,6 +118,7 @@ export class DigestReader {
 
   /** Keeps digests that were read from this run, so that its watches need no read of their own. */
   keep(run: EtcdRun | null, keys: KeyDigests, readFrom: number): void {
+    this.#unfinished.clear();
     const compactedTo = keys.first > readFrom ? keys.first : 0;
     if (run !== null) this.#kept = { runId: run.id, keys, compactedTo };
   }
@@ -114,14 +129,14 @@ export class DigestReader {
   }
 
   /** Cancels the read that is under way. */
-  cancel(): void {
-    this.#connection.abort();
+  cancel(reason?: EtcdError): void {
+    this.#connection.abort(reason);
     this.#connection = new AbortController();
   }
 
   /** Call this when a connection breaks, because etcd may have restarted unnoticed. */
   forget(): void {
-    this.cancel();
+    this.cancel(new EtcdError('unavailable', brokenConnection));
     this.#kept = null;
   }
 
@@ -143,12 +158,27 @@ export class DigestReader {
     if (run !== null) this.#kept = null;
     const signal = deadline(readTimeoutMs, link.signal, clock);
     const scan = scanDatabase({ from, signal });
+    // S19: callers retry after an outage of etcd, but another error can end a lineage.
+    const cancel = (why: Error) => link.abort(new EtcdError('unavailable', why.message, why));
+    let readShare: number | null = null;
     try {
-      for await (const chunk of (await endpoint.snapshot({ signal })).chunks) await scan.add(chunk);
+      const guard = { signal, cancel, timers: clock };
+      const { totalBytes, chunks } = await openGuardedStream(streamSourceOf(endpoint), guard);
+      readShare = 0;
+      for await (const chunk of chunks) {
+        await scan.add(chunk);
+        readShare += chunk.length / totalBytes;
+      }
       const keys = await scan.finish();
       signal.throwIfAborted();
       this.keep(run, keys, from);
       return keys;
+    } catch (failure) {
+      const isInterrupted = signal.reason instanceof EtcdError;
+      const error = isInterrupted ? signal.reason : failure;
+      if (readShare !== null && (isInterrupted || !stop.aborted))
+        this.#unfinished.add(textOf(error), readShare);
+      throw error;
     } finally {
       link.abort(undefined);
       link.release();

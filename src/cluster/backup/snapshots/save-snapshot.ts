@@ -17,13 +17,12 @@ import { jsonBody, textBody } from '../../../adapters/object-stores/source.ts';
 import { isAlreadyExistsError } from '../../../adapters/object-stores/store-error.ts';
 import type { Timers } from '../../../base/clock/clock.ts';
 import { anySignal, deadline } from '../../../base/clock/deadline.ts';
-import type { E2dError } from '../../../base/errors/e2d-error.ts';
 import { corruptError } from '../../../base/errors/format-errors.ts';
 import { noteSpentBuffer } from '../../../base/files/spent-buffers.ts';
 import type { ScanDatabase } from '../digests/scan-database.ts';
 import { sealProof } from '../digests/sealed-proof.ts';
 import { ByteCounter } from '../formats/byte-counter.ts';
-import { type PackSummary, packSnapshot } from '../formats/pack-snapshot.ts';
+import type { PackSummary } from '../formats/pack-snapshot.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import { renderBackupMeta } from '../listing/backup-meta.ts';
 import {
@@ -33,9 +32,9 @@ import {
   type UploadMarker,
   uploadMarkerKey,
 } from '../listing/layout.ts';
+import { readPacked } from './read-packed.ts';
 import { type ScanOptions, SnapshotScan } from './snapshot-scan.ts';
 import { type OnProgress, type SnapshotSource, withProgress } from './snapshot-source.ts';
-import { withStallGuard } from './stall-guard.ts';
 
 /** The part of a snapshot's record that comes neither from etcd nor from the data. */
 export type SnapshotDescription = Pick<
@@ -88,6 +87,8 @@ export interface SaveEnvironment {
   readonly randomSuffix?: () => string;
   readonly timers?: Timers;
   readonly scan?: ScanDatabase;
+  /** Where a snapshot waits for a slow backup store. */
+  readonly spoolDir?: string;
 }
 
 const cleanupTimeoutMs = 15_000;
@@ -102,7 +103,7 @@ export async function saveSnapshot(options: SaveSnapshotOptions): Promise<Snapsh
   // Also closes etcd's stream if the backup store fails before reading the first byte.
   const controller = new AbortController();
   const bounds = { signal: anySignal([options.signal, controller.signal]) };
-  const cancel = (reason: E2dError) => controller.abort(reason);
+  const cancel = (reason: unknown) => controller.abort(reason);
   try {
     const facts = await gatherFacts(options, bounds);
     const upload = new Upload(options, facts.id);
@@ -142,7 +143,7 @@ interface UploadContext {
   readonly bounds: Bounds;
   readonly scanning: SnapshotScan;
   /** Cancels the snapshot with this reason. */
-  readonly cancel: (reason: E2dError) => void;
+  readonly cancel: (reason: unknown) => void;
 }
 
 /**
@@ -185,23 +186,13 @@ async function uploadData(
   id: string,
   context: UploadContext,
 ): Promise<{ readonly packed: PackSummary; readonly revisionAtMost: number }> {
-  const { source, store, compression, key, onProgress, timers } = context.options;
-  const { cancel, bounds } = context;
-  const { totalBytes, chunks } = await source.stream(bounds);
+  const { options, scanning, cancel, bounds } = context;
+  const { source, store } = options;
+  const { place } = store.objects;
+  const packed = await readPacked({ ...options, ...bounds, scanning, place, cancel });
   // etcd has fixed the content by now. The snapshot is usable even if this query fails.
   const laterStatus = source.status(bounds).catch(() => null);
-  const { place } = store.objects;
-  const guarded = withStallGuard(chunks, { source, place, cancel, timers, ...bounds });
-  const content = withProgress(context.scanning.of(guarded), (doneBytes) =>
-    onProgress?.({ phase: 'streaming', doneBytes, totalBytes }),
-  );
-  const packed = packSnapshot(content, {
-    compression,
-    key,
-    contentBytes: totalBytes,
-    hasDigests: true,
-  });
-  const createOptions = { ...bounds, expectedBytes: totalBytes };
+  const createOptions = { ...bounds, expectedBytes: packed.totalBytes };
   const isVerified = await upload.create(dataKey(id), packed.stored, createOptions);
   const summary = packed.summary();
   if (!isVerified) await readBack(id, summary, context);

@@ -7,7 +7,7 @@ import { ContentCheck } from '../formats/content-check.ts';
 import { packSnapshot } from '../formats/pack-snapshot.ts';
 import { PrivateFile } from '../formats/private-file.ts';
 import { type OnProgress, type SnapshotSource, withProgress } from './snapshot-source.ts';
-import { type StallGuardOptions, withStallGuard } from './stall-guard.ts';
+import { isPostponed, openGuardedStream, type StallGuardOptions } from './stall-guard.ts';
 
 export interface SaveToFileOptions {
   readonly source: SnapshotSource;
@@ -39,7 +39,8 @@ export interface SavedFile {
 export async function saveToFile(options: SaveToFileOptions): Promise<SavedFile> {
   const controller = new AbortController();
   const bounds = { signal: anySignal([options.signal, controller.signal]) };
-  const cancel = ({ message }: E2dError) => controller.abort(slowDiskError(message));
+  const cancel = (reason: E2dError) =>
+    controller.abort(isPostponed(reason) ? reason : slowDiskError(reason.message));
   try {
     const status = await options.source.status(bounds);
     const file = await PrivateFile.create(options.path);
@@ -72,9 +73,8 @@ async function write(
   { source, path, compression, onProgress }: SaveToFileOptions,
   bounds: Pick<StallGuardOptions, 'signal' | 'cancel'>,
 ): Promise<Written> {
-  const { totalBytes, chunks } = await source.stream(bounds);
-  const guarded = withStallGuard(chunks, { source, place: path, ...bounds });
-  const content = withProgress(guarded, (doneBytes) =>
+  const { totalBytes, chunks } = await openGuardedStream(source, { place: path, ...bounds });
+  const content = withProgress(chunks, (doneBytes) =>
     onProgress?.({ phase: 'streaming', doneBytes, totalBytes }),
   );
   const checksum = new Checksum();

@@ -22,6 +22,7 @@ import type { StoreMemory } from '../listing/store-memory.ts';
 import type { OpenSnapshots } from '../open-snapshots.ts';
 import type { SnapshotProgress } from '../reports/snapshot-progress.ts';
 import type { OnProgress } from './snapshot-source.ts';
+import { isPostponed } from './stall-guard.ts';
 import { type TakeRequest, takeAndUploadSnapshot } from './take-and-upload-snapshot.ts';
 
 /** Retention may keep this many snapshots beyond the configured count, for other reasons. */
@@ -55,6 +56,8 @@ export class SnapshotTaker {
    * be listed and cause the next snapshot to be skipped.
    */
   #cleanedUp: Promise<unknown> = Promise.resolve();
+  /** S30: after a snapshot had to end for etcd's sake, an old change log is better than none. */
+  #wasPostponed = false;
 
   constructor(deps: TakerDeps) {
     this.#deps = deps;
@@ -79,7 +82,11 @@ export class SnapshotTaker {
       this.#cleanedUp = Promise.allSettled([this.#cleanedUp, taking]);
     };
     signal.addEventListener('abort', onCancelled, { once: true });
-    const taken = await taking;
+    const taken = await taking.catch((error: unknown) => {
+      this.#wasPostponed ||= isPostponed(error);
+      throw error;
+    });
+    if (taken.kind === 'taken') this.#wasPostponed = false;
     if (request.trigger === 'before-change') this.secured = taken;
     return taken;
   }
@@ -112,7 +119,8 @@ export class SnapshotTaker {
       return { kind: 'skipped', ...this.#summaryOf(current) };
     }
     const { clock, config, changes, reader, onProblem, onTaken, environment } = this.#deps;
-    const continueOptions = { ...request, snapshots, listing, clock, signal };
+    const ofAnyAge = this.#wasPostponed;
+    const continueOptions = { ...request, snapshots, listing, clock, signal, ofAnyAge };
     const continued =
       request.mayContinue && (await findLogToContinue(lineageState, currentState, continueOptions));
     if (continued)
