@@ -39,6 +39,10 @@ export interface MemberStatus {
   readonly dbSizeInUseBytes?: number;
   readonly version: string;
   readonly learner: boolean;
+  /** Added by e2d: how long it was seen to lack committed entries without receiving any. */
+  readonly stalledMs?: number;
+  /** Added by e2d, from the member's node. */
+  readonly lacksFiles?: true;
 }
 
 /** An error as plain data, so that an adapter can pass it to a chart. */
@@ -122,6 +126,8 @@ export interface Peer {
   readonly awaitsAuth?: true;
   /** Its etcd runs, or would start, with `--max-learners=0`. A new learner would crash it. */
   readonly forbidsLearners?: true;
+  /** Its etcd runs, but the database or the WAL was deleted. */
+  readonly lacksFiles?: true;
   /** Its etcd has crashed several times in the last minutes. */
   readonly etcdCrashLoops?: true;
   /** It was started without a backup store, and takes no snapshots. */

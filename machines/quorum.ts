@@ -1,4 +1,5 @@
 import type { Member, MemberId, MemberStatus, Peer } from './facts.ts';
+import { problemOf, type Statuses } from './member-health.ts';
 import { memoizeText } from './plain-data.ts';
 
 /** The smallest majority of `voters`. */
@@ -51,11 +52,21 @@ export function memberName({ name, peerUrls, id }: Omit<Member, 'learner' | 'cli
 }
 
 /** The voters whose own endpoint answered and knows a leader. */
-export function healthyVoters(
+export function votersWithLeader(
   members: readonly Member[],
   statuses: Readonly<Record<MemberId, { readonly leaderId: MemberId | null }>>,
 ): readonly Member[] {
   return votersOf(members).filter((member) => (statuses[member.id]?.leaderId ?? null) !== null);
+}
+
+/** The voters that acknowledge writes now. */
+export function workingVoters(members: readonly Member[], statuses: Statuses): readonly Member[] {
+  return votersWithLeader(members, statuses).filter((one) => problemOf(one, statuses) !== 'behind');
+}
+
+/** S14: the voters that a stop may rely on. */
+export function healthyVoters(members: readonly Member[], statuses: Statuses): readonly Member[] {
+  return votersWithLeader(members, statuses).filter((one) => problemOf(one, statuses) === null);
 }
 
 /** Returns the member that is listed at this URL, or else at this address with the other scheme. */

@@ -2,6 +2,7 @@ import type { AutoScalingReport } from './auto-scaling/facts.ts';
 import type { SnapshotRestoreTest } from './backup/snapshot-facts.ts';
 import type { DataCheck, OwnData } from './disk-facts.ts';
 import type { ClusterId, MemberId, Peer, Salvage, Successor } from './facts.ts';
+import type { MemberProblem } from './member-health.ts';
 import type { Pause } from './pause-facts.ts';
 import type { ReportedRemedy } from './remedy.ts';
 import type { RuleId } from './rules.ts';
@@ -278,7 +279,9 @@ export interface MemberReport {
   readonly learner: boolean;
   readonly leader: boolean;
   /** `unhealthy` means it does not answer. `leaderless` means it answers but knows no leader. */
-  readonly health: 'healthy' | 'leaderless' | 'unhealthy' | 'unknown';
+  readonly health: 'healthy' | 'degraded' | 'leaderless' | 'unhealthy' | 'unknown';
+  /** Why it is `degraded`. A member that has been `behind` only briefly is still `healthy`. */
+  readonly problem?: MemberProblem;
   /** Why its latest check failed. Absent if it answered, and in reports of earlier versions. */
   readonly failedCheck?: FailedCheck;
   /** How long it has been unreachable from this node. Null while it answers. */

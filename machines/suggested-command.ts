@@ -13,6 +13,7 @@ type CommandGroup =
   | 'adopt'
   | 'cluster'
   | 'ctl'
+  | 'defrag'
   | 'etcd'
   | 'gossip-key'
   | 'node'

@@ -1,3 +1,4 @@
+import { problemPhrases } from '../member-health.ts';
 import { safeToStopOneOf } from '../membership/safe-to-stop.ts';
 import { quorumOf } from '../quorum.ts';
 import { checkUnfinishedTlsStep } from './check-tls-step.ts';
@@ -22,7 +23,9 @@ export function checkMembers(facts: UpgradeFacts): readonly UpgradeFinding[] {
 
 /** S25: every member that stays must be seen to serve. */
 function checkShrink({ installed, wanted, pods }: UpgradeFacts): readonly UpgradeFinding[] {
-  const unfit = pods.slice(0, wanted.size).filter(({ state }) => state !== 'serving');
+  const unfit = pods
+    .slice(0, wanted.size)
+    .filter(({ state, problem }) => state !== 'serving' || problem);
   if (unfit.length === 0) return [];
   const network = unfit.some(({ state }) => state === 'silent') ? ` ${checkNetwork}` : '';
   const reinstall =
@@ -81,7 +84,8 @@ function checkRestart(facts: UpgradeFacts): readonly UpgradeFinding[] {
   // An e2d that cannot reach etcd, as with expired certificates, still remembers the size.
   const voters = listed || Math.max(0, ...serving.map((pod) => pod.clusterSize ?? 0));
   // A single member cannot restart without downtime, whenever it does.
-  if (!restartsPods(facts) || voters === 1 || (voters === 0 && pods.length === 1)) return [];
+  const isSingle = voters === 1 || (voters === 0 && pods.length === 1);
+  if (!restartsPods(facts) || (isSingle && !serving.some(({ problem }) => problem))) return [];
   // S1: the cluster may have more voters than the release has pods.
   if (voters === 0) {
     return [
@@ -96,7 +100,8 @@ function checkRestart(facts: UpgradeFacts): readonly UpgradeFinding[] {
   const { safe, reason } = safeToStopOneOf({
     voters,
     // If the first pod is down already, its restart costs nothing.
-    healthy: serving.filter((pod) => pod !== first).length + 1,
+    healthy: serving.filter((pod) => pod !== first && !pod.problem).length + 1,
+    members: serving,
     hasDifferingData: serving.some((pod) => pod.hasDifferingData),
   });
   if (safe) return [];
@@ -122,5 +127,7 @@ function checkResizeAccess({ installed, wanted, access }: UpgradeFacts): readonl
 }
 
 function describePods(pods: readonly PodFacts[]): string {
-  return pods.map(({ name, detail }) => `${name} ${detail}.`).join(' ');
+  return pods
+    .map(({ name, detail, problem }) => `${name} ${problem ? problemPhrases[problem] : detail}.`)
+    .join(' ');
 }

@@ -1,3 +1,4 @@
+import type { MemberProblem } from '../member-health.ts';
 import type { TlsStepName } from '../tls-migration/step.ts';
 
 export type Scheme = 'http' | 'https';
@@ -43,6 +44,8 @@ export interface PodFacts {
   /** The number of voters in its member list. */
   readonly voters: number | null;
   readonly hasDifferingData: boolean;
+  /** What any pod's e2d reports about this pod's member. */
+  readonly problem?: MemberProblem;
   /** Its TLS step, and whether it has seen every member there. Absent if its e2d does not say. */
   readonly tls?: { readonly step: TlsStepName; readonly isComplete: boolean };
 }

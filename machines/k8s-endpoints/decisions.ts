@@ -4,7 +4,7 @@ import { ancestorsOf } from '../lifecycle/ancestry.ts';
 import { splitFacts, splitOf } from '../lifecycle/split.ts';
 import { rivalsAreAlive } from '../local-member/other-clusters.ts';
 import { isResponsibleNode } from '../local-member/status.ts';
-import { healthyVoters, quorumOf, votersOf } from '../quorum.ts';
+import { quorumOf, votersOf, workingVoters } from '../quorum.ts';
 import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { ClientEndpoint } from './facts.ts';
@@ -38,7 +38,7 @@ export function endpointsAreOurs(context: EndpointsContext): boolean {
  * out. It may not live to correct what it publishes, so it must not take those members away (S16).
  */
 function showsQuorum({ members, statuses }: MembersObservation): boolean {
-  return healthyVoters(members, statuses).length >= quorumOf(votersOf(members).length);
+  return workingVoters(members, statuses).length >= quorumOf(votersOf(members).length);
 }
 
 export function endpointsAreNotOurs(context: EndpointsContext): boolean {
@@ -52,7 +52,7 @@ export function endpointsHaveChanged(context: EndpointsContext): boolean {
 /** Returns the client endpoints of the voters, sorted by name. Learners serve no clients. */
 function clientEndpoints({ observation }: EndpointsContext): readonly ClientEndpoint[] {
   if (observation === null) return [];
-  const healthy = healthyVoters(observation.members, observation.statuses);
+  const healthy = workingVoters(observation.members, observation.statuses);
   return votersOf(observation.members)
     .flatMap((member) => {
       const { name, clientUrls } = member;

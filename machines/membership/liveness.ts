@@ -1,5 +1,5 @@
 import type { Member, MemberId, Peer, RaftProgress } from '../facts.ts';
-import { healthyVoters, isListedAt, runsWithQuorum, votersOf } from '../quorum.ts';
+import { isListedAt, runsWithQuorum, votersOf, votersWithLeader } from '../quorum.ts';
 import type { ClusterEvidence, RaftProgressPair } from './evidence.ts';
 
 type MemberView = Pick<ClusterEvidence, 'members' | 'peers'>;
@@ -71,7 +71,7 @@ export function servingVoters({
   statuses,
   peers,
 }: Pick<ClusterEvidence, 'members' | 'statuses' | 'peers'>): readonly Member[] {
-  const healthy = healthyVoters(members, statuses);
+  const healthy = votersWithLeader(members, statuses);
   const isConfirmedByPeer = (member: Member) =>
     !statuses[member.id] && peers.some((peer) => runsWithQuorum(peer) && hasDataOf(peer, member));
   return votersOf(members).filter(

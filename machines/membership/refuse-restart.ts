@@ -1,4 +1,5 @@
 import type { MemberId } from '../facts.ts';
+import { problemOf, problemPhrases } from '../member-health.ts';
 import { healthyVoters, isNodeOfMember, learnersOf, memberName, votersOf } from '../quorum.ts';
 import type { Refusal } from '../rules.ts';
 import type { ClusterEvidence } from './evidence.ts';
@@ -89,6 +90,10 @@ function refuseWhileVoterIsUnhealthy(
     (voter) => !healthy.includes(voter) && !newlyTrusted.includes(voter.id),
   );
   if (unhealthy === undefined) return null;
+  const problem = problemOf(unhealthy, statuses);
+  if (problem !== null) {
+    return { rule: 'S14', sentence: `member ${memberName(unhealthy)} ${problemPhrases[problem]}` };
+  }
   return {
     rule: 'S14',
     sentence:

@@ -1,6 +1,7 @@
 import type { ClusterDesiredState } from '../desired-state.ts';
 import type { ClusterId, Member, MemberId, Peer } from '../facts.ts';
 import { mayBeMember } from '../member-hashes.ts';
+import { memberProblems, problemOf } from '../member-health.ts';
 import {
   committedIndex,
   isNodeOfMember,
@@ -183,8 +184,17 @@ export function departingMember(facts: ResizeFacts): Member | undefined {
   return candidates.find((member) => mayLeaveNow(member, facts));
 }
 
+/** S25: returns the serving voters with the most serious problem, or all if none has a problem. */
+function leastHealthy(facts: ResizeFacts): readonly Member[] {
+  const serving = servingVoters(facts);
+  const groups = memberProblems.map((problem) =>
+    serving.filter((member) => problemOf(member, facts.statuses) === problem),
+  );
+  return groups.find((group) => group.length > 0) ?? serving;
+}
+
 /**
- * Returns the healthy voters except the leader, in the order in which they should leave. First come
+ * Returns the least healthy voters except the leader, in the order in which they leave. First come
  * those that were asked to leave, then those in the zones with the most members, and within those
  * the ones that lag far behind. Every node chooses the same member, regardless of concurrent
  * writes.
@@ -201,7 +211,7 @@ function departureOrder(facts: ResizeFacts): readonly Member[] {
     Number(committed - (statuses[id]?.raftAppliedIndex ?? 0) > usualLagEntries);
   const mayLeave = (member: Member) => Number(mayLeaveNow(member, facts));
   const leaderId = leaderStatus(statuses)?.memberId;
-  return servingVoters(facts)
+  return leastHealthy(facts)
     .filter(({ id }) => leaderId !== undefined && id !== leaderId)
     .toSorted(
       (a, b) =>
@@ -221,6 +231,7 @@ export function leaderIsToLeave(facts: ResizeFacts): boolean {
   const { members, statuses } = facts;
   const leader = members.find(({ id }) => id === leaderStatus(statuses)?.memberId);
   if (leader === undefined || !mayLeaveNow(leader, facts)) return false;
+  if (!leastHealthy(facts).includes(leader)) return false;
   const areAllServing = servingVoters(facts).length === members.length;
   return (
     areAllServing && members.some((one) => !isToLeave(one, facts) && statuses[one.id] !== undefined)

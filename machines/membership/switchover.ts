@@ -1,4 +1,5 @@
 import type { Member, MemberId, MemberStatus, MembersObservation } from '../facts.ts';
+import { problemOf, problemPhrases } from '../member-health.ts';
 import { committedIndex, memberName, quorumOf, usualLagEntries, votersOf } from '../quorum.ts';
 
 type MemberView = Pick<MembersObservation, 'members' | 'statuses'>;
@@ -90,6 +91,12 @@ function refuseNextLeader(to: Member, leader: Member, view: MemberView): Switcho
         `${name} cannot become the leader, because it ` +
         `${describeUnhealthyVoter(status, leader)}.`,
       remedy: 'Run "e2d status" to see why, or omit --to to let e2d choose a healthy voter.',
+    });
+  }
+  if (problemOf(to, view.statuses) === 'behind') {
+    return refused('lagging', {
+      sentence: `${name} cannot become the leader, because it ${problemPhrases.behind}.`,
+      remedy: 'Check "e2d status", and try again.',
     });
   }
   const lagEntries = (committedIndex(view.statuses) ?? 0) - status.raftAppliedIndex;

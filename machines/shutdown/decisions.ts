@@ -12,7 +12,7 @@ import {
   isVoter,
 } from '../local-member/status.ts';
 import type { OwnProbe } from '../probe-facts.ts';
-import { healthyVoters, isNodeOfMember, quorumOf, votersOf } from '../quorum.ts';
+import { isNodeOfMember, quorumOf, votersOf, workingVoters } from '../quorum.ts';
 import { type ContextOf, defineContext } from '../runtime/chart-context.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 
@@ -44,7 +44,7 @@ export function stopEndsQuorum(context: ClusterView): boolean {
   if (settings.snapshots === null || settings.keepEtcdOnExit || !isSettled(context)) return false;
   const { members, statuses } = observation ?? { members: [], statuses: {} };
   const leaving = [settings, ...peers.filter(({ status }) => status === 'stopping')];
-  const staying = healthyVoters(members, statuses).filter(
+  const staying = workingVoters(members, statuses).filter(
     (member) => !leaving.some((node) => isNodeOfMember(node, member)),
   );
   return staying.length < quorumOf(votersOf(members).length);

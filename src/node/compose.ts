@@ -187,6 +187,7 @@ function announcer(resources: NodeResources<ReadOnlyHost>): (snapshot: NodeSnaps
     const announcement = {
       ...state,
       ...(resources.forbidsLearners && { forbidsLearners: true as const }),
+      ...(resources.lacksFiles && { lacksFiles: true as const }),
       ...(runs && { runs }),
     };
     if (isSameData(announcement, lastAnnounced)) return;

@@ -24,8 +24,8 @@ export const helmUpgradeGuards: readonly Guard[] = [
     guard: 'the chart shrinks only to members that are seen to serve',
     prevents: 'Kubernetes deletes the pods of members, and the cluster loses quorum.',
     file,
-    find: "wanted.size).filter(({ state }) => state !== 'serving')",
-    without: "wanted.size).filter(({ state }) => state === 'down')",
+    find: "state !== 'serving' || problem",
+    without: "state === 'down' || problem",
     caughtBy: caughtBy('a shrink to a silent member'),
   },
   {

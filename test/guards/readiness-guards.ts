@@ -86,8 +86,8 @@ export const readinessGuards: readonly Guard[] = [
     guard: 'no member is safe to stop while certificates are unusable',
     prevents: 'An operator stops a member that cannot connect again.',
     file: 'src/node/reports/status.ts',
-    find: 'safeToStopOne(snapshot, verdicts, unusable)',
-    without: 'safeToStopOne(snapshot, verdicts, null)',
+    find: 'safeToStopOne(snapshot, verdicts, unusable,',
+    without: 'safeToStopOne(snapshot, verdicts, null,',
     caughtBy: {
       file: 'test/unit/node/reports/verdicts.test.ts',
       test: 'S14: unusable certificates are unhealthy, and no member is safe to stop',

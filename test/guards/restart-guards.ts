@@ -22,8 +22,40 @@ const inDefragmentation = (test: string) => ({
   test,
 });
 
+const inHealth = (test: string) => ({ file: 'test/unit/machines/member-health.test.ts', test });
+
 /** Guards for restarts and defragmentation, which make a member unavailable. */
 export const restartGuards: readonly Guard[] = [
+  {
+    id: 'S14-stalled-voter',
+    rule: 'S14',
+    guard: 'no stop relies on a voter that receives no entries',
+    prevents: 'A restart ends all writes.',
+    file: 'machines/member-health.ts',
+    find: "if ((status.stalledMs ?? 0) >= catchUpMs) return 'behind';",
+    without: '',
+    caughtBy: inHealth('status and every stop agree'),
+  },
+  {
+    id: 'S14-missing-files',
+    rule: 'S14',
+    guard: 'no member stops while one has lost its files',
+    prevents: 'A restart discards the last copy of the database.',
+    file: 'machines/member-health.ts',
+    find: "if (status.lacksFiles) return 'missing-files';",
+    without: '',
+    caughtBy: inHealth('status and every stop agree'),
+  },
+  {
+    id: 'S25-least-healthy-first',
+    rule: 'S25',
+    guard: 'a healthy member does not leave before a stalled one',
+    prevents: 'The remaining members cannot commit a write.',
+    file: 'machines/membership/size.ts',
+    find: 'groups.find((group) => group.length > 0) ?? serving',
+    without: 'serving',
+    caughtBy: inHealth('status and every stop agree'),
+  },
   {
     id: 'S14-restart-beside-the-ill',
     rule: 'S14',

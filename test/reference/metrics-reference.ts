@@ -12,7 +12,7 @@ const complete = {
   node: { ...degraded.node, loopDelayMs: 0, crashes: { total: 0, recent: 0, last: null } },
   etcd: { ...degraded.etcd, crashes: { total: 0, recent: 0, last: null }, accessDenied: false },
   members: degraded.members.map((member, index) =>
-    index === 0 ? { ...member, id: degraded.etcd.memberId } : member,
+    index === 0 ? { ...member, id: degraded.etcd.memberId, problem: 'behind' } : member,
   ),
   memberMetrics: [
     {

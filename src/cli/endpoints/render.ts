@@ -10,7 +10,11 @@ export function servingMembers({
   members,
 }: Pick<StatusReport, 'members'>): readonly MemberReport[] {
   return members.filter(
-    ({ learner, health, clientUrl }) => !learner && health === 'healthy' && clientUrl !== null,
+    ({ learner, health, problem, clientUrl }) =>
+      !learner &&
+      (health === 'healthy' || health === 'degraded') &&
+      problem !== 'behind' &&
+      clientUrl !== null,
   );
 }
 

@@ -58,7 +58,8 @@ export const tagDescriptions: Readonly<Record<string, string>> = {
 
 /** Describes the terms shown by "e2d status", "e2d snapshot list" and the web page. */
 export const statusDescriptions: Readonly<Record<string, string>> = {
-  degraded: 'The cluster is serving, but a voter is missing or unhealthy.',
+  degraded:
+    'The cluster is serving, but a voter is missing or unhealthy. A degraded member responds, but has a problem that a warning names.',
   'without quorum':
     'No majority of the voters can reach each other, so the cluster rejects writes.',
   full: 'The database has reached its quota. etcd rejects writes until space is freed.',

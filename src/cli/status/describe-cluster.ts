@@ -129,7 +129,7 @@ function clusterHealth(report: ClusterView & HealthInputs): ClusterHealth {
   if (voters.length === 0) {
     return { verdict: lost ?? 'has quorum', count: 'member list unavailable' };
   }
-  const reachable = voters.filter(({ health }) => health === 'healthy' || health === 'leaderless');
+  const reachable = voters.filter(({ health }) => health !== 'unhealthy' && health !== 'unknown');
   if (lost !== null) {
     return { verdict: lost, count: `${reachable.length} of ${expected} voters reachable` };
   }

@@ -1,5 +1,6 @@
 import { lookup } from 'node:dns/promises';
 import type { PodFacts, Scheme } from '../../../machines/helm-upgrade/facts.ts';
+import { memberProblems } from '../../../machines/member-health.ts';
 import { tlsSteps } from '../../../machines/tls-migration/step.ts';
 import type { EndpointTls } from '../../adapters/etcd/client/connection.ts';
 import { deadline } from '../../base/clock/deadline.ts';
@@ -39,6 +40,8 @@ interface Probe {
   readonly signal: AbortSignal;
 }
 
+type ProbedPod = PodFacts & { readonly metrics?: string };
+
 const timeoutMs = 5_000;
 const maxResponseBytes = 4 * 1024 * 1024;
 const schemes: readonly Scheme[] = ['http', 'https'];
@@ -50,7 +53,7 @@ export async function probePods(probe: Probe): Promise<readonly PodFacts[]> {
   // The client Service always has a record, so it shows that a missing record means something.
   const dnsWorks = ((await resolve(request.clientHost)) ?? []).length > 0;
   const ready = dnsWorks && hasReadyService ? await resolve(request.readyHost) : null;
-  const probeOne = async (name: string): Promise<PodFacts> => {
+  const probeOne = async (name: string): Promise<ProbedPod> => {
     const addresses = await resolve(`${name}.${request.domain}`);
     if (addresses === null || (addresses.length === 0 && !dnsWorks)) {
       return { ...noAnswer, name, state: 'silent', detail: 'cannot be looked up in DNS' };
@@ -60,7 +63,14 @@ export async function probePods(probe: Probe): Promise<readonly PodFacts[]> {
     const isUnready = ready !== null && !addresses.some((one) => ready.includes(one));
     return { name, ...(await probePod(addresses, isUnready, probe)) };
   };
-  return Promise.all(podNames(request.name, size).map(probeOne));
+  const pods = await Promise.all(podNames(request.name, size).map(probeOne));
+  const allMetrics = pods.map(({ metrics }) => metrics).join('\n');
+  return pods.map(({ metrics: _, ...pod }) => {
+    const problem = memberProblems.find((one) =>
+      sampleIn(allMetrics, 'e2d_member_problem', `member="${pod.name}",problem="${one}"`),
+    );
+    return { ...pod, ...(problem && { problem }) };
+  });
 }
 
 const noAnswer = {
@@ -75,7 +85,7 @@ async function probePod(
   addresses: readonly string[],
   isUnready: boolean,
   probe: Probe,
-): Promise<Omit<PodFacts, 'name'>> {
+): Promise<Omit<ProbedPod, 'name'>> {
   const ask = (port: number, path: string) =>
     Promise.all(
       addresses.flatMap((host) =>
@@ -91,6 +101,7 @@ async function probePod(
   const answers = [...ofEtcd, ...ofE2d, ...readyz].filter(({ body }) => body !== null);
   const metrics = answers.map(({ body }) => body).join('\n');
   const facts = {
+    metrics,
     schemes: schemes.filter((scheme) => answers.some((one) => one.scheme === scheme)),
     etcdVersion: /^etcd_server_version\{server_version="([\d.]+)/m.exec(metrics)?.[1] ?? null,
     clusterSize: sampleIn(metrics, 'e2d_required_cluster_size'),

@@ -37,7 +37,7 @@ export async function observeVoters(
     evidence,
     found: endpointsById,
     leader,
-  } = await observe({ deps, lock, bounds }, { asksRaft: false });
+  } = await observe({ deps, lock, bounds }, { asksRaft: false, stops: 'briefly' });
   const refusal = refuse(evidence);
   if (refusal !== null) return { kind: 'refused', refusal };
   const { members, statuses } = evidence;

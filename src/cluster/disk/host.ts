@@ -42,6 +42,8 @@ export interface DiskHost {
    * error.
    */
   inspectData(): Promise<HostCheck>;
+  /** Tells whether the files of a serving etcd were deleted. Absent on a host that cannot. */
+  lacksFiles?(): Promise<boolean>;
   /** Reads all of the data to find out what is damaged. Absent on a host that cannot. */
   checkData?(signal: AbortSignal): Promise<DataCheck>;
   /** Reads the member and cluster ids from etcd's WAL. Null if they cannot be read. */
@@ -81,5 +83,5 @@ export interface DiskHost {
 /** The part that an observing e2d has too. */
 export type ReadOnlyDiskHost = Pick<
   DiskHost,
-  'inspectData' | 'checkData' | 'readOwner' | 'dispute' | 'disk'
+  'inspectData' | 'checkData' | 'readOwner' | 'dispute' | 'disk' | 'lacksFiles'
 >;

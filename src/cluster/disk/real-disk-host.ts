@@ -13,6 +13,7 @@ import {
   prepareFirstStart,
 } from '../../adapters/etcd/data-dir/first-start.ts';
 import { readIdentity, writeIdentity } from '../../adapters/etcd/data-dir/identity-file.ts';
+import { missingFilesCheck } from '../../adapters/etcd/data-dir/missing-files.ts';
 import { moveAside } from '../../adapters/etcd/data-dir/move-aside.ts';
 import { readOwner } from '../../adapters/etcd/data-dir/wal-owner.ts';
 import { hasLastEtcdEnded } from '../../adapters/etcd/process/last-etcd-exited.ts';
@@ -49,7 +50,10 @@ interface DiskHostDeps {
 export function realDiskHost(config: NodeConfig, deps: DiskHostDeps) {
   const { dataDir, walDir, stateDir } = config;
   const { clock, log, markerLocation, memory: recorder } = deps;
+  const areMissing = missingFilesCheck(dataDir);
   return {
+    // Files that a mount hides still exist, and have their own warning.
+    lacksFiles: async () => (await areMissing()) && (await deps.hiddenData.check()) === null,
     disk: new DiskWatch(dataDir, deps.hiddenData),
     dispute: disputeFile(stateDir),
     async ensureDirectories() {

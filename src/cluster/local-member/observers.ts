@@ -1,5 +1,7 @@
 import {
   distinctUntilChanged,
+  EMPTY,
+  exhaustMap,
   filter,
   finalize,
   from,
@@ -17,7 +19,7 @@ import { roundDatabaseBytes } from '../../../machines/database-time.ts';
 import { roundFreeBytes } from '../../../machines/defrag/disk-space.ts';
 import type { NodeEvent } from '../../../machines/node/events.ts';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
-import { probeOwn$ } from '../../adapters/etcd/probes/probe-local-etcd.ts';
+import { probeOwn$, type TimedProbe } from '../../adapters/etcd/probes/probe-local-etcd.ts';
 import { watchClusterKeys$ } from '../../adapters/etcd/probes/watch-cluster-keys.ts';
 import type { ReadOnlySnapshotHost } from '../backup/host.ts';
 import type { ReadOnlyDiskHost } from '../disk/host.ts';
@@ -54,7 +56,7 @@ function observeEtcd(
     tap(() => now$.next()),
     ignoreElements(),
   );
-  return merge(probes$, watching$).pipe(
+  return merge(probes$, watching$, watchFiles$(resources, probes$)).pipe(
     // Any node may defragment this member, and the write that records it causes a probe here.
     tap(() => resources.host.disk?.syncDatabase?.()),
     map(({ atMs, probe }) => ({ atMs, probe: withDatabaseSize(probe, resources.host) })),
@@ -64,6 +66,27 @@ function observeEtcd(
       atMs,
       probe: { ...probe, ...dataVerdictFor(probe), ...hostFacts(resources) },
     })),
+  );
+}
+
+/** Checks etcd's files only after it has answered, because a new member has none at first. */
+function watchFiles$(
+  resources: NodeResources<ReadOnlyDiskHost>,
+  probes$: Observable<TimedProbe>,
+): Observable<never> {
+  return probes$.pipe(
+    filter(({ probe }) => 'memberId' in probe.status),
+    // S1: a disk that cannot be read changes nothing.
+    exhaustMap(() => resources.host.lacksFiles?.().catch(() => null) ?? EMPTY),
+    tap((lacksFiles) => {
+      if (lacksFiles === null || lacksFiles === (resources.lacksFiles ?? false)) return;
+      resources.lacksFiles = lacksFiles;
+      resources.probeNow$.next();
+    }),
+    finalize(() => {
+      resources.lacksFiles = false;
+    }),
+    ignoreElements(),
   );
 }
 

@@ -6,6 +6,7 @@ import type {
   MembershipChange,
   RaftProgressPair,
 } from '../../../machines/membership/evidence.ts';
+import { withMissingFiles } from '../../../machines/membership/missing-files.ts';
 import { refuseChange } from '../../../machines/membership/refuse-change.ts';
 import { whyNoAddition } from '../../../machines/membership/refuse-hazard.ts';
 import { replacedMember, sizeOfCluster } from '../../../machines/membership/size.ts';
@@ -21,6 +22,7 @@ import {
   removalKey,
 } from '../../adapters/etcd/e2d-keys/keys.ts';
 import { queryMembers } from '../../adapters/etcd/probes/member-statuses.ts';
+import { withStalls } from '../../adapters/etcd/probes/stalled-members.ts';
 import { deadline } from '../../base/clock/deadline.ts';
 import { pause } from '../../base/clock/pause.ts';
 import { refuseFailingJoin } from './join-check.ts';
@@ -182,6 +184,8 @@ interface Observed {
 
 interface ObserveOptions {
   readonly asksRaft: boolean;
+  /** S14: set if a member is about to be unavailable. `briefly` means that its etcd keeps running. */
+  readonly stops?: 'briefly' | 'etcd';
   /** S25: before this member leaves, the leader is asked about other voters that do not answer. */
   readonly departingId?: MemberId | null;
 }
@@ -191,21 +195,21 @@ export function observeOptionsFor(change: MembershipChange): ObserveOptions {
   return {
     asksRaft: assumesMemberIsDead(change),
     departingId: isDeparture ? change.memberId : null,
+    ...(isDeparture && { stops: 'etcd' }),
   };
 }
 
 /** Observes the current cluster. The member list is read first, to know which members to query. */
 export async function observe(
-  { deps, lock, bounds }: LockedWork<ClusterDeps>,
-  { asksRaft, departingId = null }: ObserveOptions,
+  { deps, lock, bounds }: LockedWork<ClusterDeps & Pick<MembershipDeps, 'ownNode'>>,
+  { asksRaft, stops, departingId = null }: ObserveOptions,
 ): Promise<Observed> {
   const list = await deps.endpoint.memberList(bounds);
   const statusOptions = { signal: bounds.signal, timeoutMs: statusTimeoutMs };
-  const { statuses, found: endpointsById } = await queryMembers(
-    list,
-    deps.endpoints,
-    statusOptions,
-  );
+  const answers = await queryMembers(list, deps.endpoints, statusOptions);
+  const { statuses, found: endpointsById } = stops
+    ? await withStalls(answers, bounds.signal)
+    : answers;
   const leader = endpointsById.get(leaderStatus(statuses)?.memberId ?? '');
   const isOtherSilent = list.members.some(({ id }) => id !== departingId && !statuses[id]);
   const samplesRaftProgress = asksRaft || (departingId !== null && isOtherSilent);
@@ -213,9 +217,11 @@ export async function observe(
     samplesRaftProgress && leader ? await sampleRaftProgress(leader, { deps, lock, bounds }) : null;
   const peers = deps.peers();
   const size = sizeOfCluster({ clusterId: list.clusterId, record: lock.size }, peers);
+  const nodes = deps.ownNode ? [deps.ownNode(), ...peers] : peers;
   const evidence = {
     ...list,
-    statuses,
+    // S28: missing files never block a defragmentation, because it writes the database again.
+    statuses: stops === 'etcd' ? withMissingFiles({ ...list, statuses }, nodes) : statuses,
     raft,
     peers,
     ...(deps.place && { places: [...peers, deps.place] }),

@@ -10,6 +10,7 @@ import {
   quorumMargin,
   runsWithQuorum,
   votersOf,
+  votersWithLeader,
 } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
@@ -138,7 +139,7 @@ async function checkJoin(
   { report, endpoints, bounds }: Pick<ReachedCluster, 'report' | 'endpoints' | 'bounds'>,
 ): Promise<readonly Finding[]> {
   const peers = report?.peers ?? [];
-  const healthy = healthyVoters(seen.members, seen.statuses);
+  const healthy = votersWithLeader(seen.members, seen.statuses);
   const serves = (voter: Member) =>
     healthy.includes(voter) || peers.some((one) => runsWithQuorum(one) && one.name === voter.name);
   if (!serves(member) || seen.members.length > desiredSize) return [];

@@ -17,8 +17,11 @@ import { queryMembers } from '../../adapters/etcd/probes/member-statuses.ts';
 import { startedFlags } from '../../adapters/etcd/process/started-flags.ts';
 import { say } from '../../base/errors/say.ts';
 
-/** A node, with what it knows about the flags of its own etcd. */
-export type FlaggedNode = Pick<Peer, 'name' | 'peerUrl' | 'liveness' | 'forbidsLearners'>;
+/** A node, with what it knows about the flags and files of its own etcd. */
+export type FlaggedNode = Pick<
+  Peer,
+  'name' | 'peerUrl' | 'liveness' | 'forbidsLearners' | 'lacksFiles'
+>;
 
 interface JoinProbe {
   /** This node and its peers in gossip. */

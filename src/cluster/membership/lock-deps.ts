@@ -11,16 +11,17 @@ export type LockRequest = Pick<
 >;
 
 /** The name under which this node holds the membership lock. */
-export function lockHolderName({ gossip, config }: NodeResources<LockHost>): string {
+export function lockHolderName({ gossip, config }: NodeResources): string {
   return gossip?.name ?? config.host;
 }
 
-export function ownNodeOf(resources: NodeResources<LockHost>): FlaggedNode {
+export function ownNodeOf(resources: NodeResources): FlaggedNode {
   return {
     name: lockHolderName(resources),
     peerUrl: resources.config.urls.peerAdvertise,
     liveness: 'alive',
     ...(resources.forbidsLearners && { forbidsLearners: true }),
+    ...(resources.lacksFiles && { lacksFiles: true }),
   };
 }
 

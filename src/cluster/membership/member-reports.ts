@@ -1,5 +1,7 @@
 import type { NodeContext } from '../../../machines/context.ts';
+import { receivingMs } from '../../../machines/database-time.ts';
 import type { Member } from '../../../machines/facts.ts';
+import { type MemberProblem, problemOf, type Statuses } from '../../../machines/member-health.ts';
 import { departureBlocker } from '../../../machines/membership/change-results.ts';
 import { leftOnRequest } from '../../../machines/membership/size.ts';
 import { zoneOf } from '../../../machines/membership/zones.ts';
@@ -23,6 +25,8 @@ export function memberReports(
     const status = observation.statuses[member.id];
     const since = silentSinceMs[member.id];
     const zone = isListedAt(member, settings.peerUrl) ? settings.zone : zoneOf(member, peers);
+    const problem = problemOf(member, observation.statuses);
+    const withLeader = confirmedProblemOf(member, observation.statuses) ? 'degraded' : 'healthy';
     return {
       id: member.id,
       name: member.name,
@@ -30,7 +34,8 @@ export function memberReports(
       clientUrl: member.clientUrls[0] ?? null,
       learner: member.learner,
       leader: member.id === leader?.memberId,
-      health: status === undefined ? 'unhealthy' : status.leaderId ? 'healthy' : 'leaderless',
+      health: status === undefined ? 'unhealthy' : status.leaderId ? withLeader : 'leaderless',
+      ...(problem && { problem }),
       silentMs: since === undefined ? null : Math.max(0, nowMs - since),
       lagEntries: status && leader ? Math.max(0, leader.raftIndex - status.raftAppliedIndex) : null,
       revision: status?.revision ?? null,
@@ -40,6 +45,20 @@ export function memberReports(
     };
   };
   return observation.members.map(report).sort((a, b) => compareNames(a.name, b.name));
+}
+
+const stalledAfterMs = 15_000;
+
+/**
+ * Returns a problem that needs an operator. A member that is behind gets time first, because it
+ * shows no progress while it receives the leader's database.
+ */
+export function confirmedProblemOf(member: Member, statuses: Statuses): MemberProblem | null {
+  const problem = problemOf(member, statuses);
+  if (problem !== 'behind') return problem;
+  const bytes = Math.max(...Object.values(statuses).map(({ dbSizeBytes }) => dbSizeBytes));
+  const stalledMs = statuses[member.id]?.stalledMs ?? 0;
+  return stalledMs >= stalledAfterMs + receivingMs(bytes) ? problem : null;
 }
 
 /** The first `localeCompare` of a process takes 25 ms. Host names sort the same without it. */

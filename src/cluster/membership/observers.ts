@@ -11,6 +11,7 @@ import {
 } from 'rxjs';
 import type { ClusterAnswer, Peer } from '../../../machines/facts.ts';
 import type { ClusterQuery } from '../../../machines/lifecycle/choose-cluster.ts';
+import { withMissingFiles } from '../../../machines/membership/missing-files.ts';
 import type { NodeEvent } from '../../../machines/node/events.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 import { usableClientUrl } from '../../adapters/etcd/client/client-urls.ts';
@@ -23,7 +24,8 @@ import { firstAvailableLister, probeMembers$ } from '../../adapters/etcd/probes/
 import type { Observers } from '../shared/effects.ts';
 import { probeIntervalFor } from '../shared/probe-intervals.ts';
 import { probeTimeoutMs, probeTiming } from '../shared/probe-timing.ts';
-import type { NodeResources } from '../shared/resources.ts';
+import { type NodeResources, peersOf } from '../shared/resources.ts';
+import { ownNodeOf } from './lock-deps.ts';
 import { trackUnmanagedSuccessors$ } from './unmanaged-successors.ts';
 
 const probeDelayMs = 100;
@@ -69,6 +71,10 @@ function observeMembers(resources: NodeResources): Observable<NodeEvent> {
       resources.memberFaults = faults;
     }),
     connect((probes$) => merge(probes$, trackUnmanagedSuccessors$(probes$, resources))),
+    map((probe) => {
+      const nodes = [ownNodeOf(resources), ...peersOf(resources)];
+      return { ...probe, statuses: withMissingFiles({ ...probe, members: probe.asked }, nodes) };
+    }),
     map(({ atMs, members, asked: probed, statuses, progress }) =>
       'members' in members
         ? {
@@ -128,7 +134,9 @@ function targetsIn(peers: readonly Peer[]): readonly ClusterProbeTarget[] {
 
 function livenessChanges$(resources: NodeResources): Observable<string> {
   return peers$(resources).pipe(
-    map((peers) => peers.map(({ name, liveness, status }) => `${name} ${liveness} ${status}`)),
+    map((peers) =>
+      peers.map((one) => `${one.name} ${one.liveness} ${one.status} ${one.lacksFiles}`),
+    ),
     map((lines) => lines.join()),
     distinctUntilChanged(),
   );

@@ -10,6 +10,7 @@ import {
   type MemberStatusResults,
   queryMembers,
 } from '../../adapters/etcd/probes/member-statuses.ts';
+import { withStalls } from '../../adapters/etcd/probes/stalled-members.ts';
 import type { Timers } from '../../base/clock/clock.ts';
 import { pause } from '../../base/clock/pause.ts';
 
@@ -73,7 +74,8 @@ export async function probeCluster(
   const list = await localEtcd
     .memberList(callOptions)
     .catch(() => localEtcd.memberList({ ...callOptions, linearizable: false }));
-  return { ...list, ...(await queryMembers(list, endpoints, callOptions)) };
+  const answers = await queryMembers(list, endpoints, callOptions);
+  return { ...list, ...(await withStalls(answers, signal)) };
 }
 
 /** A leadership transfer request, with the observation that it is based on. */

@@ -50,6 +50,7 @@ const flagFields = [
   'certificatesFail',
   'awaitsAuth',
   'uploadsSnapshot',
+  'lacksFiles',
 ] as const;
 const stages = ['acknowledged', 'committed', 'launched'] as const;
 

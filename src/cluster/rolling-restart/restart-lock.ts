@@ -81,7 +81,10 @@ async function findRestartBlocker(
   }: Omit<Parameters<typeof observe>[0], 'lock'> & { readonly deps: RestartLockDeps },
 ): Promise<Exclude<RestartLockOutcome, { readonly kind: 'granted' }> | null> {
   try {
-    const { evidence, found } = await observe({ deps, lock, bounds }, { asksRaft: false });
+    const { evidence, found } = await observe(
+      { deps, lock, bounds },
+      { asksRaft: false, stops: 'etcd' },
+    );
     // A member that is being defragmented reports its status, but serves no reads.
     await Promise.all([...found.values()].map((one) => one.serializableRead(bounds)));
     const trust = await deps.examineTrust(evidence.members, bounds.signal);

@@ -19,6 +19,7 @@ export const logEventMeanings = {
   'node.dead': say`A node is unreachable: its ${machine}, its e2d or its network is down.`,
   'node.stopped': 'A node was shut down gracefully.',
   'node.back': 'An unreachable node is back.',
+  'member.degraded': 'A member answers, but is stalled, lacks its files or has a wrong peer URL.',
   'member.kept':
     'A member is down, but stays in the member list until a replacement node is available.',
   'member.removed': 'A member was removed from the cluster.',

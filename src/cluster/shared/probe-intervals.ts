@@ -3,8 +3,9 @@ import {
   ownStatus,
   quorumIsHeld,
 } from '../../../machines/local-member/status.ts';
+import { lacksEntries, problemOf } from '../../../machines/member-health.ts';
 import { desiredSizeOf } from '../../../machines/membership/size.ts';
-import { runsWithQuorum } from '../../../machines/quorum.ts';
+import { isNodeOfMember, runsWithQuorum } from '../../../machines/quorum.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 
@@ -59,7 +60,21 @@ export function membersProbeEveryMs(
   const own = ownStatus(context);
   const isOutdated = own !== null && observation?.statuses[own.memberId]?.leaderId !== own.leaderId;
   const isDegraded = hasUnhealthyMember || learner || isOutdated || alive < desiredSizeOf(identity);
-  return isDegraded ? Math.min(degradedProbeMs, healthCheckIntervalMs) : healthCheckIntervalMs;
+  return isDegraded || mayHaveProblem(context)
+    ? Math.min(degradedProbeMs, healthCheckIntervalMs)
+    : healthCheckIntervalMs;
+}
+
+/** Under load a follower often lacks entries, so that counts only if its node's reads fail too. */
+function mayHaveProblem({ observation, peers }: NodeSnapshot['context']): boolean {
+  const { members = [], statuses = {} } = observation ?? {};
+  const failing = peers.filter((peer) => peer.liveness === 'alive' && !runsWithQuorum(peer));
+  return members.some((member) => {
+    const status = statuses[member.id];
+    if (status === undefined) return false;
+    if (status.stalledMs !== undefined || problemOf(member, statuses) !== null) return true;
+    return failing.some((peer) => isNodeOfMember(peer, member)) && lacksEntries(status, statuses);
+  });
 }
 
 /**

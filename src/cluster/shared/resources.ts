@@ -109,6 +109,8 @@ export interface NodeResources<HostType = unknown> {
   unmanagedSuccessors?: readonly UnmanagedSuccessor[];
   /** True if this node's etcd runs, or would start, with `--max-learners=0`. */
   forbidsLearners?: boolean;
+  /** True if this node's etcd runs, but its database or WAL was deleted. */
+  lacksFiles?: boolean;
   /** The sum of the delays of our own event loop (S17). */
   loopDelayMs: number;
   /** The cluster that this node belongs to, as the chart knows it after its latest step. */

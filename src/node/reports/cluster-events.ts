@@ -47,6 +47,7 @@ import type { LogEvent } from '../../cluster/shared/log-events.ts';
 import { shutdownLogEvents } from '../../cluster/shutdown/shutdown-log-events.ts';
 import { tlsMigrationBlocker, tlsProgress } from '../../cluster/tls-migration/report.ts';
 import { busyEvents } from './busy-etcd.ts';
+import { degradedMemberWarnings } from './degraded-members.ts';
 import { describeOtherNodes } from './lost-quorum.ts';
 import { memberEvents } from './member-events.ts';
 import { pauseEvents } from './pause.ts';
@@ -83,6 +84,11 @@ export function clusterEventReporter(): (step: Step) => readonly LogEvent[] {
     controlLogEvents,
     shutdownLogEvents,
     warningEvents('control.held', 'S25', controlWarning),
+    warningEvents(
+      'member.degraded',
+      'S14',
+      (context) => degradedMemberWarnings(context)[0] ?? null,
+    ),
     warningEvents('member.kept', 'S11', unremovedMemberWarning),
     warningEvents('changes.ended', 'S6', changesWarning),
     warningEvents('backup.testFailed', 'S6', ({ backup }) =>

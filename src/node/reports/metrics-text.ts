@@ -110,7 +110,7 @@ function nodeGauges(report: StatusReport): readonly Gauge[] {
     },
     {
       name: 'e2d_members_healthy',
-      help: 'Number of members that respond and have a leader.',
+      help: 'Number of members that respond, have a leader and are not degraded.',
       samples: hasMembers ? count(healthy) : [],
     },
     gauge(
@@ -170,6 +170,13 @@ function observationGauges(report: StatusReport): readonly Gauge[] {
       'Number of voters that can fail without a loss of quorum.',
       isHeld ? quorumMargin(healthy.length, voters.length) : null,
     ),
+    {
+      name: 'e2d_member_problem',
+      help: 'Why no stop may rely on a member that responds: behind, missing-files or wrong-peer-url.',
+      samples: members.flatMap(({ name, problem }) =>
+        problem ? [{ labels: { member: name, problem }, value: 1 }] : [],
+      ),
+    },
     {
       name: 'e2d_decision',
       help: 'Safety rule behind the latest lifecycle decision.',

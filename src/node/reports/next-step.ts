@@ -212,7 +212,7 @@ function unreachableMembersStep(
   { members, etcd }: NextStepInputs,
 ): string | null {
   const unreachable = members.filter(
-    ({ id, health }) => id !== etcd.memberId && health !== 'healthy',
+    ({ id, health }) => id !== etcd.memberId && health !== 'healthy' && health !== 'degraded',
   );
   if (unreachable.length === 0) return null;
   const alive = context.peers.filter(({ liveness }) => liveness === 'alive');

@@ -86,6 +86,7 @@ import {
   ownCrashWarnings,
   slowDiskWait,
 } from './causes.ts';
+import { degradedMemberWarnings } from './degraded-members.ts';
 import { foreignNodesWarning } from './foreign-nodes-warning.ts';
 import { failsHandshake } from './health.ts';
 import { describeNextStep, isStuck, type NextStepInputs } from './next-step.ts';
@@ -224,7 +225,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
     ...(unusable && { unusableCertificates: unusable }),
     ...(inputs.security && { security: inputs.security }),
     ...(inputs.group && { autoScaling: inputs.group.report }),
-    safeToStopOne: safeToStopOne(snapshot, verdicts, unusable),
+    safeToStopOne: safeToStopOne(snapshot, verdicts, unusable, members),
     ...reportedWarnings(warnings),
   };
   const { installing = null, timers = [] } = inputs;
@@ -538,6 +539,7 @@ function safeToStopOne(
   { context }: NodeSnapshot,
   { quorum }: Verdicts,
   unusable: StatusReport['unusableCertificates'] | null,
+  members: readonly MemberReport[],
 ): StatusReport['safeToStopOne'] {
   const { observation } = context;
   // A member that stops could not connect again.
@@ -558,6 +560,7 @@ function safeToStopOne(
   const voters = votersOf(observation.members);
   if (voters.length === 1) return { safe: false, reason: `${voters[0]?.name} is the only voter` };
   return safeToStopOneOf({
+    members,
     voters: voters.length,
     healthy: healthyVoters(observation.members, observation.statuses).length,
     hasDifferingData: corruptWarning(context) !== null,
@@ -602,6 +605,7 @@ function urgentWarnings({ context }: NodeSnapshot, inputs: StatusInputs): readon
     ...warningsOfKind('database', [corruptWarning(context)]),
     ...warningsOfKind('etcd-version', [writesBlockedWarning(context)]),
     ...warningsOfKind('split-brain', [rivalWarning(context)]),
+    ...warningsOfKind('membership', degradedMemberWarnings(context)),
     ...warningsOfKind('disk', [olderCopyWarning(context)]),
     ...warningsOfKind('backup-store', [storeWarning(context)]),
     ...warningsOfKind('tls-migration', [tlsMigrationBlocker(context)]),

@@ -72,6 +72,7 @@ function roleOf({ role }: NodeView): TextSpan {
 function healthOf({ health }: NodeView): TextSpan {
   const tones: Readonly<Record<NodeView['health'], Tone>> = {
     healthy: 'good',
+    degraded: 'warn',
     leaderless: 'warn',
     unhealthy: 'bad',
     unknown: 'faint',

@@ -1,10 +1,11 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import { expectNoMembershipChange } from '../../support/cluster-assertions.ts';
 import { IsolatedNetwork } from '../../support/isolated-network.ts';
+import { putKey } from '../../support/keyspace.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -23,8 +24,8 @@ beforeAll(async () => {
   cluster = new TestCluster({ size: 3, flags, places: network.places.slice(0, 3) });
   for (const node of cluster.nodes) {
     // The rule for local delivery has the highest priority by default, so it must be moved down.
-    ipRule(node, 'add', 'priority', '100', 'lookup', 'local');
-    ipRule(node, 'del', 'priority', '0');
+    ip(node, 'rule', 'add', 'priority', '100', 'lookup', 'local');
+    ip(node, 'rule', 'del', 'priority', '0');
   }
   await cluster.startHealthy();
 });
@@ -32,6 +33,34 @@ beforeAll(async () => {
 afterAll(async () => {
   await cluster.destroy();
   network.destroy();
+});
+
+test('S14: no stop relies on a voter that receives only small packets', async () => {
+  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
+  const leader = await cluster.leader();
+  const [stuck, other] = cluster.nodes.filter((node) => node !== leader) as [TestNode, TestNode];
+  // Offloaded packets would pass any MTU, and new connections would agree on a smaller size.
+  ip(leader, 'link', 'set', 'eth0', 'gso_max_segs', '1');
+  ip(stuck, 'route', 'add', leader.host, 'dev', 'eth0', 'advmss', '1460');
+  ip(stuck, 'link', 'set', 'eth0', 'mtu', '1400');
+  const isSafe = async () => (await other.report()).safeToStopOne.safe;
+  const waiting = { withinMs: 60_000, everyMs: 500, explain: () => cluster.explain() };
+  try {
+    await putKey(leader.gateway, '/large', 'x'.repeat(5_000));
+    const cause = `${stuck.name} has not caught up`;
+    await waitUntil(async () => (await other.report()).safeToStopOne.reason.includes(cause), {
+      what: 'status names the stuck voter',
+      ...waiting,
+    });
+    expect(await isSafe()).toBe(false);
+    const { code, stderr } = await other.run('defrag', `${other.name}`, '--dry-run');
+    expect(stderr).toContain(`${stuck.name} is not healthy`);
+    expect(code).not.toBe(0);
+  } finally {
+    ip(stuck, 'link', 'set', 'eth0', 'mtu', '1500');
+  }
+  await waitUntil(isSafe, { what: 'a stop is safe again', ...waiting });
+  await cluster.isHealthy();
 });
 
 test('a lost disk is replaced while the leader’s client port is blocked', async () => {
@@ -74,16 +103,16 @@ function closePorts(node: TestNode, ...ports: readonly number[]): void {
   for (const port of ports) {
     for (const protocol of ['tcp', 'udp']) {
       const packets = ['iif', 'eth0', 'ipproto', protocol, 'dport', String(port)];
-      ipRule(node, 'add', 'priority', '1', ...packets, 'blackhole');
-      onTestFinished(() => ipRule(node, 'del', 'priority', '1'));
+      ip(node, 'rule', 'add', 'priority', '1', ...packets, 'blackhole');
+      onTestFinished(() => ip(node, 'rule', 'del', 'priority', '1'));
     }
   }
 }
 
-function ipRule({ host }: TestNode, ...args: readonly string[]): void {
+function ip({ host }: TestNode, ...args: readonly string[]): void {
   const place = network.places.find((one) => one.host === host);
   const [command = '', ...prefix] = place?.commandPrefix ?? [];
-  execFileSync(command, [...prefix, 'ip', 'rule', ...args]);
+  execFileSync(command, [...prefix, 'ip', ...args]);
 }
 
 function eventsOf({ eventsDir }: TestNode): string {

@@ -1,4 +1,5 @@
-import { cpSync, renameSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { cpSync, existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
@@ -9,10 +10,11 @@ import {
 import { callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectNothingLost } from '../../support/cluster-assertions.ts';
-import { fill } from '../../support/keyspace.ts';
+import { etcdToolPath, fill } from '../../support/keyspace.ts';
 import { type FileTestStore, fileTestStore } from '../../support/shelf.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { expectSameKeys, fillAndSnapshot, newLineage } from '../../support/total-loss.ts';
+import { waitUntil } from '../../support/wait-until.ts';
 
 /** e2d must recheck what it has seen before. The tests run in order on one cluster. */
 let store: FileTestStore;
@@ -63,6 +65,60 @@ test('S6: a snapshot dated in the future does not cause others to be pruned', as
   const left = (await store.shelf.snapshots()).map((one) => one.id);
   expect(left).toEqual(expect.arrayContaining(recent.map((one) => one.id)));
   expect((await preview('latest')).out).not.toContain(id);
+});
+
+function until<T>(what: string, probe: () => Promise<T>) {
+  return waitUntil(probe, {
+    what,
+    withinMs: 40_000,
+    everyMs: 500,
+    explain: () => cluster.explain(),
+  });
+}
+
+/** Waits until the node warns that a stop is unsafe, and returns the suggested command's arguments. */
+async function adviceOf(node: TestNode, cause: string): Promise<string[]> {
+  const warning = await until(`${node.name} warns: ${cause}`, async () => {
+    const { warnings, safeToStopOne } = await node.report();
+    return !safeToStopOne.safe && warnings.find((one) => one.includes(cause));
+  });
+  return /"\w+ (.*?)"/.exec(String(warning))?.[1]?.split(' ') ?? [];
+}
+
+const isSafeAgain = (node: TestNode) =>
+  until('a stop is safe', async () => (await node.report()).safeToStopOne.safe);
+
+test('S14: a deleted database is reported while etcd runs, and the advice brings it back', async () => {
+  const [other, , damaged] = cluster.nodes as [TestNode, TestNode, TestNode];
+  const database = join(damaged.dataDir, 'member', 'snap', 'db');
+  rmSync(database);
+  await adviceOf(damaged, `${damaged.name} cannot start again`);
+  const advice = await adviceOf(other, `${damaged.name} cannot start again`);
+  await until('the database exists', async () => {
+    await callE2d(...advice, '--yes', '--data-dir', other.dataDir);
+    return existsSync(database);
+  });
+  await isSafeAgain(other);
+});
+
+test('S14: a client port as a peer URL is reported, and the advice corrects it', async () => {
+  const [leader, follower] = [await cluster.leader(), await cluster.follower()];
+  const { memberId } = await follower.gateway.status();
+  const etcdctl = (...args: readonly string[]) =>
+    until('etcd accepts the update', async () => execFileSync(etcdToolPath('etcdctl'), args));
+  const wrongUrl = `http://${follower.endpoint}`;
+  await etcdctl(
+    '--endpoints',
+    leader.endpoint,
+    'member',
+    'update',
+    memberId,
+    '--peer-urls',
+    wrongUrl,
+  );
+  await etcdctl(...(await adviceOf(leader, `as its peer URL (${wrongUrl})`)));
+  await isSafeAgain(leader);
+  await cluster.isHealthy();
 });
 
 test('S8: a member whose data disappears while e2d runs does not bootstrap again', async () => {

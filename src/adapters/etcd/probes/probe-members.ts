@@ -13,6 +13,7 @@ import { plainErrorOf } from '../client/etcd-error.ts';
 import { type MemberStatusResults, queryMembers } from './member-statuses.ts';
 import type { ProbeTiming } from './probe-local-etcd.ts';
 import { abortable$, repeatProbe$ } from './repeat-probe.ts';
+import { stallTracker } from './stalled-members.ts';
 
 /** The answers of all members at their client endpoints, as seen from this node. */
 export interface MembersProbe {
@@ -72,6 +73,7 @@ export function probeMembers$(options: MembersProbeOptions): Observable<MembersP
   const { endpoint, endpoints, timeoutMs, now } = options;
   return defer(() => {
     let memberList: MemberList | undefined;
+    const trackStalls = stallTracker();
     const probe = async (signal: AbortSignal) => {
       const callOptions = { timeoutMs, signal };
       const members = await endpoint.memberList(callOptions).catch(plainErrorOf);
@@ -87,9 +89,9 @@ export function probeMembers$(options: MembersProbeOptions): Observable<MembersP
           : await queryMembers(memberList, endpoints, callOptions);
       const progress =
         memberList === undefined ? null : await progressOf(memberList, results, callOptions);
-      const { statuses, faults: errors } = results;
+      const statuses = trackStalls(results.statuses, now());
       const queried = memberList?.members ?? [];
-      return { atMs: now(), members, asked: queried, statuses, faults: errors, progress };
+      return { atMs: now(), members, asked: queried, statuses, faults: results.faults, progress };
     };
     return repeatProbe$(options, () => abortable$(probe));
   });

@@ -89,6 +89,7 @@ function healthClass(health: string): string | undefined {
   const classes: Readonly<Record<string, string>> = {
     healthy: 'is-good',
     alive: 'is-good',
+    degraded: 'is-bad',
     leaderless: 'is-bad',
     unhealthy: 'is-bad',
     failed: 'is-bad',

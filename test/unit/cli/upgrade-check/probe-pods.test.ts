@@ -100,3 +100,11 @@ test('the upgrade check reads the version, the sizes, the alarm and the TLS step
     tls: { step: 'prepare', isComplete: false },
   });
 });
+
+test('the upgrade check reads the problem of each pod’s own member', async () => {
+  const e2d = metrics(
+    'e2d_member_problem{member="db-1",problem="behind",cluster="a"} 1',
+    'e2d_member_problem{member="db-0",problem="missing-files",cluster="a"} 1',
+  );
+  expect((await probe({ etcd: withLeader, e2d }))?.problem).toBe('missing-files');
+});

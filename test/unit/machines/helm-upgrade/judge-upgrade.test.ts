@@ -72,6 +72,21 @@ describe('the upgrade check', () => {
       { pods: '-', pod: { clusterSize: 7 }, to: { size: 3 } },
       'replicaCount=7',
     ],
+    [
+      'a restart with stalled members',
+      { pods: '+++', pod: { problem: 'behind' }, to: restart },
+      'not caught up',
+    ],
+    [
+      'a shrink to a stalled member',
+      { pods: '+++', pod: { problem: 'behind' }, to: { size: 1 } },
+      'not caught up',
+    ],
+    [
+      'a restart without a database',
+      { pods: '+', pod: { problem: 'missing-files' }, to: restart },
+      'cannot start again',
+    ],
     ['a restart that loses quorum', { pods: '-++', to: restart }, 'Restarting e2d-2'],
     ['a restart that may lose quorum', { pods: '+??', to: restart }, 'Restarting e2d-2'],
     ['a restart that leaves two of five', { pods: '+-+-+', to: restart }, 'has only 3'],

@@ -409,6 +409,18 @@ describe('e2d’s cluster changes', () => {
     expect(await cluster.ask(endpoint.get(lockKey))).toBeNull();
   });
 
+  test('S14: refuse the restart of a member whose files are missing', async () => {
+    const cluster = await formed('abc');
+    const outcome = acquireRestartLock({
+      ...deps(cluster, 'a', [peer('b'), peer('c')]),
+      ownNode: () => peer('a', { lacksFiles: true }),
+      examineTrust: async () => ({ refusal: null, newlyTrusted: [] }),
+    });
+    expect(await cluster.ask(outcome)).toMatchObject({
+      refusal: { sentence: expect.stringContaining('a cannot start again') },
+    });
+  });
+
   test('leave the turn to restart to one at a time, and to none while another is away', async () => {
     const cluster = await formed('abc');
     const [one, other] = cluster.followers.map(({ name }) => name);

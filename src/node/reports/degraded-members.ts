@@ -1,0 +1,43 @@
+import type { NodeContext } from '../../../machines/context.ts';
+import type { Member } from '../../../machines/facts.ts';
+import { type MemberProblem, problemPhrases } from '../../../machines/member-health.ts';
+import { isNodeOfMember } from '../../../machines/quorum.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
+import { quotedCommand } from '../../../machines/suggested-command.ts';
+import { confirmedProblemOf } from '../../cluster/membership/member-reports.ts';
+
+/** Returns a warning, with its remedy, for each member that answers but is not healthy. */
+export function degradedMemberWarnings(context: NodeContext): readonly string[] {
+  const { members = [], statuses = {} } = context.observation ?? {};
+  return members.flatMap((member) => {
+    const problem = confirmedProblemOf(member, statuses);
+    if (problem === null) return [];
+    return `etcd on ${member.name} ${problemPhrases[problem]}${detailsOf(problem, member, context)}`;
+  });
+}
+
+function detailsOf(problem: MemberProblem, member: Member, context: NodeContext): string {
+  switch (problem) {
+    case 'behind':
+      return (
+        ', and makes no progress. Check its disk, and that large packets from the leader reach ' +
+        'it (MTU)'
+      );
+    case 'missing-files':
+      return (
+        '. Do not stop it: it still has the files open. If only member/snap/db is missing, run ' +
+        `${quotedCommand('defrag', member.name)} to write it again. Otherwise take a snapshot, ` +
+        'and then replace the member or restore the cluster'
+      );
+    case 'wrong-peer-url': {
+      const alive = context.peers.filter(({ liveness }) => liveness === 'alive');
+      const node = [context.settings, ...alive].find((one) => isNodeOfMember(one, member));
+      const remedy =
+        node === undefined
+          ? 'Correct it with etcdctl member update'
+          : `Run "etcdctl --endpoints ${shellQuote(context.settings.clientUrl)} member update ` +
+            `${member.id} --peer-urls ${shellQuote(node.peerUrl)}", with your TLS and login flags`;
+      return ` (${member.peerUrls.join(', ')}), so the others cannot connect to it. ${remedy}`;
+    }
+  }
+}

@@ -1,0 +1,40 @@
+import { expect, test } from 'vitest';
+import { EtcdError } from '../../../../../src/adapters/etcd/client/etcd-error.ts';
+import {
+  stallTracker,
+  withStalls,
+} from '../../../../../src/adapters/etcd/probes/stalled-members.ts';
+import { status } from '../../../../support/builders.ts';
+import { scriptedEndpoint } from '../scripted-endpoint.ts';
+
+const at = (leader: number, follower: number) => ({
+  ma: status('a', { raftIndex: leader }),
+  mb: status('b', { raftIndex: follower, raftAppliedIndex: 1 }),
+});
+
+test.each([
+  ['is stuck', [at(9, 5), at(9, 5), at(12, 5)], 1_000, 2_000],
+  ['moves again', [at(9, 5), at(9, 5), at(900, 6)], 1_000, undefined],
+  ['was idle until now', [at(5, 5), at(5, 5), at(6, 5)], 1_000, undefined],
+  ['was not watched for long (S17)', [at(9, 5), at(9, 5)], 60_000, 2_000],
+])('measures the stall of a follower that %s', (_, probes, everyMs, stalledMs) => {
+  const track = stallTracker();
+  const last = probes.map((probe, index) => track(probe, index * everyMs)).at(-1);
+  expect(last?.['mb']?.stalledMs).toBe(stalledMs);
+});
+
+const timesOut = () => Promise.reject(new EtcdError('deadline', 'too slow'));
+
+test.each([
+  ['catches up', async () => null, 9, undefined],
+  ['is slow, but advances', timesOut, 6, undefined],
+  ['receives nothing', timesOut, 5, 3_000],
+])('S14: before a stop, checks a follower that %s', async (_, get, raftIndex, stalledMs) => {
+  const later = async () => ({ ...status('b', { raftIndex }), alarms: [] });
+  const found = new Map([['mb', scriptedEndpoint('http://b:1', { get, status: later })]]);
+  const { statuses } = await withStalls(
+    { statuses: at(9, 5), faults: {}, found },
+    new AbortController().signal,
+  );
+  expect(statuses['mb']?.stalledMs).toBe(stalledMs);
+});
