@@ -8,7 +8,7 @@ const oneOrMore = z.union([z.string().transform((one) => [one]), z.array(z.strin
 export const statementsSchema = z.array(
   z.strictObject({
     Sid: z.string(),
-    Effect: z.literal('Allow'),
+    Effect: z.enum(['Allow', 'Deny']),
     Action: oneOrMore,
     Resource: oneOrMore,
     Condition: z.strictObject({ StringLike: z.record(z.string(), oneOrMore) }).optional(),
@@ -57,7 +57,13 @@ export class Role {
   }
 
   allows(action: string, resource: string, keys: ConditionKeys = {}): boolean {
-    return this.#statements.some(
+    const effects = this.effectsOn(action, resource, keys);
+    return effects.includes('Allow') && !effects.includes('Deny');
+  }
+
+  /** Returns the effect of each statement that matches. */
+  effectsOn(action: string, resource: string, keys: ConditionKeys = {}): readonly string[] {
+    const matching = this.#statements.filter(
       ({ Action, Resource, Condition }) =>
         isLike(action, Action) &&
         isLike(resource, Resource) &&
@@ -66,6 +72,7 @@ export class Role {
           return typeof value === 'string' && isLike(value, patterns);
         }),
     );
+    return matching.map(({ Effect }) => Effect);
   }
 
   /** Decides a request, and records it. */

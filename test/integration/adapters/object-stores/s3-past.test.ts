@@ -136,7 +136,8 @@ test('a denied version names its permission, and does not count as missing', asy
 test('the documented policy is enough for a node, and cannot destroy versions', async () => {
   const { role, call } = await start();
   expect(await call('snapshot check-store', 's3://backups/e2d')).toMatchObject({ exit: 0 });
-  expect(role.allows('s3:DeleteObjectVersion', 'arn:aws:s3:::backups/e2d/a')).toBe(false);
+  // On MinIO, s3:DeleteObject includes this action unless it is denied.
+  expect(role.effectsOn('s3:DeleteObjectVersion', 'arn:aws:s3:::backups/e2d/a')).toEqual(['Deny']);
   for (const action of ['PutBucketVersioning', 'PutLifecycleConfiguration', 'PutBucketPolicy'])
     expect(role.allows(`s3:${action}`, 'arn:aws:s3:::backups')).toBe(false);
 });
