@@ -38,13 +38,14 @@ export async function checkStore(objects: ObjectStore, bounds: Bounds): Promise<
     keys.add(directory + name);
     return directory + name;
   };
+  const forget = (key: string) => void keys.delete(key);
   const checks: CheckResult[] = [];
   let leftBehind: readonly string[];
   try {
     for (const check of storeChecks) {
       // The other checks say nothing about a store that cannot be written.
       const isSkipped = checks[0]?.result === 'failed';
-      const area = { objects, directory, keyFor, bounds };
+      const area = { objects, directory, keyFor, forget, bounds };
       checks.push(isSkipped ? resultOf(check, 'skipped') : await runCheck(check, area));
     }
   } finally {

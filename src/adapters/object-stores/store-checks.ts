@@ -2,17 +2,20 @@ import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { machine } from '../../../machines/advice/wording.ts';
+import { makeSnapshotId } from '../../../machines/backup/snapshot-id.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { say } from '../../base/errors/say.ts';
 import { hasOneWinner } from './conditional-writes.ts';
 import type { Bounds, ListBounds, ObjectStore } from './object-store.ts';
-import { isAlreadyExistsError } from './store-error.ts';
+import { isAlreadyExistsError, isUnreachableError } from './store-error.ts';
 import { partBytesFor } from './transfer.ts';
 
 export interface TestArea {
   readonly objects: ObjectStore;
   /** Returns the key for a name in the unused directory of this run, and notes it for clean-up. */
   readonly keyFor: (name: string) => string;
+  /** Takes a key out of the clean-up. */
+  readonly forget: (key: string) => void;
   readonly directory: string;
   readonly bounds: Bounds;
 }
@@ -33,7 +36,7 @@ export const storeChecks: readonly StoreCheck[] = [
     title: 'Write and read',
     isRequired: true,
     consequence: 'e2d cannot store backups here.',
-    run: (area) => roundTrip(area, 'small', 1_000),
+    run: async (area) => (await roundTrip(area, 'small', 1_000)) ?? checkSnapshotName(area),
   },
   {
     id: 'large-write',
@@ -86,6 +89,24 @@ async function roundTrip(area: TestArea, name: string, sizeBytes: number): Promi
   const [key, bytes] = [area.keyFor(name), randomBytes(sizeBytes)];
   await write(area, key, bytes);
   return bytes.equals(await read(area, key)) ? null : 'An object changed after it was written.';
+}
+
+/** Stores on Windows file systems refuse or replace the colons in a snapshot's time. */
+async function checkSnapshotName(area: TestArea): Promise<string | null> {
+  const name = `names/${makeSnapshotId({ takenAtMs: 0, revision: 1, suffix: '000000' })}/data`;
+  const key = area.keyFor(name);
+  const problem = await roundTrip(area, name, 10).catch((error: unknown) => {
+    if (!(error instanceof E2dError) || isUnreachableError(error)) throw error;
+    return error.message;
+  });
+  // The listing check reports a listing that fails or is late.
+  const listed = await area.objects.list(`${area.directory}names/`, area.bounds).catch(() => null);
+  if (problem === null && !listed?.some((object) => object.key !== key)) return null;
+  if (listed?.length === 0) area.forget(key);
+  return (
+    'A plain name works, but not a name with colons, which every snapshot has. Use a store that ' +
+    `allows colons: MinIO on Windows does not. ${problem ?? 'The store changed the name.'}`
+  );
 }
 
 async function checkListing(area: TestArea): Promise<string | null> {

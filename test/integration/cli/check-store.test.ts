@@ -50,6 +50,14 @@ test.each([
   });
 });
 
+test('a bucket that refuses colons fails, and the cause is named', async () => {
+  const { server, check } = await startBucket();
+  server.faults.add({ key: /:/, status: 400, code: 'XMinioInvalidObjectName' });
+  const { exit, checks, leftBehind } = await check();
+  expect({ exit, leftBehind }).toEqual({ exit: 1, leftBehind: [] });
+  expect(checks[0]?.problem).toMatch(/name with colons.*XMinioInvalidObjectName/);
+});
+
 test('a read-only bucket fails the first check and skips the others', async () => {
   const { server, check } = await startBucket();
   server.faults.add({ method: 'PUT', status: 403 });
