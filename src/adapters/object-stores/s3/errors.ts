@@ -34,6 +34,14 @@ const FULL_ERROR_NAMES = new Set(['XMinioStorageFull', 'QuotaExceeded', 'Insuffi
 /** The errors that the SDK throws before sending a request, if it finds no credentials. */
 const NO_CREDENTIALS_ERROR_NAMES = new Set(['CredentialsProviderError', 'TokenProviderError']);
 
+/** S3 rejects a session token with status 400 instead of 401 or 403. */
+const BAD_TOKEN_ERROR_NAMES = new Set(['ExpiredToken', 'InvalidToken', 'TokenRefreshRequired']);
+
+/** Tells whether the service refused the credentials, or denied them the request. */
+export function isRejection({ name, status }: S3Failure): boolean {
+  return status === 401 || status === 403 || BAD_TOKEN_ERROR_NAMES.has(name);
+}
+
 /** Tells whether a policy denied a request, as opposed to the credentials being invalid. */
 export function isPolicyDenial(error: unknown): boolean {
   const { name, status } = failureOf(error instanceof E2dError ? error.cause : error);
@@ -48,7 +56,7 @@ export function isArchived({ name }: S3Failure): boolean {
 function classifyFailure(failure: S3Failure): StoreProblem {
   const { name, status } = failure;
   if (isArchived(failure)) return 'archived';
-  if (NO_CREDENTIALS_ERROR_NAMES.has(name) || status === 401 || status === 403) return 'denied';
+  if (NO_CREDENTIALS_ERROR_NAMES.has(name) || isRejection(failure)) return 'denied';
   if (FULL_ERROR_NAMES.has(name) || status === 507) return 'full';
   if (status === 404) return 'missing';
   if (status === 412) return 'exists';
@@ -104,6 +112,12 @@ export function s3Error(
   const details = { ...context, cause: error, detail: reasonOf(error) };
   if (NO_CREDENTIALS_ERROR_NAMES.has(failure.name)) {
     const remedy = say`${{ action: 'provide-credentials' }}.`;
+    return storeError(problem, { ...details, remedy });
+  }
+  if (BAD_TOKEN_ERROR_NAMES.has(failure.name)) {
+    const remedy =
+      'Renew the S3 credentials, because their session token has expired or is invalid. ' +
+      'e2d reads AWS_SESSION_TOKEN only when it starts, so prefer a role or a credentials file.';
     return storeError(problem, { ...details, remedy });
   }
   const permission = problem === 'denied' ? permissionOf(error) : undefined;

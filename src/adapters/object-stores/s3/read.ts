@@ -5,7 +5,7 @@ import type { Page, PageRequest } from '../list-pages.ts';
 import { storeError } from '../store-error.ts';
 import { type ObjectResponse, resumableDownload } from '../transfer.ts';
 import type { S3Bucket } from './client.ts';
-import { failureOf, isPolicyDenial, s3Error } from './errors.ts';
+import { failureOf, isPolicyDenial, isRejection, s3Error } from './errors.ts';
 
 export interface S3Target {
   readonly bucket: S3Bucket;
@@ -30,9 +30,10 @@ export async function requestHead(target: S3Target): Promise<HeadObjectCommandOu
     const detail = 'the response describes no object; this may not be an S3 service';
     throw storeError('failed', { place: bucket.place, doing, detail });
   } catch (error) {
-    if (failureOf(error).status === 404) return null;
+    const { status } = failureOf(error);
+    if (status === 404) return null;
     signal.throwIfAborted();
-    const reason = failureOf(error).status === 403 ? await fetchDenialError(target) : null;
+    const reason = status === 400 || status === 403 ? await fetchDenialError(target) : null;
     throw s3Error(reason ?? error, { place: bucket.place, doing });
   }
 }
@@ -63,7 +64,7 @@ async function nullIfDeniedAsMissing(error: unknown, target: S3Target): Promise<
   throw error;
 }
 
-/** A response to HEAD has no body, so only a GET tells a wrong secret from a missing permission. */
+/** A response to HEAD has no body, so only a GET tells bad credentials from other causes. */
 async function fetchDenialError({ bucket, key, signal }: S3Target): Promise<unknown> {
   const firstByte = { Bucket: bucket.name, Key: key, Range: 'bytes=0-0' };
   try {
@@ -75,7 +76,7 @@ async function fetchDenialError({ bucket, key, signal }: S3Target): Promise<unkn
     return null;
   } catch (error) {
     signal.throwIfAborted();
-    return failureOf(error).status === 403 ? error : null;
+    return isRejection(failureOf(error)) ? error : null;
   }
 }
 

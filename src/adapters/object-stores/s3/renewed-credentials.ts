@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { type Clock, systemClock } from '../../../base/clock/clock.ts';
 import { pause } from '../../../base/clock/pause.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
-import { failureOf, isArchived } from './errors.ts';
+import { failureOf, isArchived, isRejection } from './errors.ts';
 
 /** A credentials provider for the SDK. */
 export type CredentialSource = Extract<
@@ -20,9 +20,6 @@ const expiryMarginMs = 5 * 60_000;
 const minRenewalIntervalMs = 60_000;
 /** The timeout for a renewal. The provider may run an external process, which can hang. */
 const renewalTimeoutMs = 30_000;
-
-/** The errors with which S3 rejects credentials using status 400 instead of 401 or 403. */
-const rejectionCodes = new Set(['ExpiredToken', 'InvalidToken', 'TokenRefreshRequired']);
 
 interface CachedCredentials {
   readonly credentials: Credentials;
@@ -76,10 +73,9 @@ export class RenewingCredentials {
         } catch (error) {
           const failure = failureOf(error);
           if (isArchived(failure)) throw error;
-          const { name, status } = failure;
-          const isRejection = status === 401 || status === 403 || rejectionCodes.has(name);
           // The SDK re-signs and retries a request whose error has this property.
-          if (isRejection && this.refuse(keyId)) Object.assign(Object(error), { $retryable: {} });
+          if (isRejection(failure) && this.refuse(keyId))
+            Object.assign(Object(error), { $retryable: {} });
           throw error;
         }
       },

@@ -106,3 +106,12 @@ test('an archived object is reported as archived, and still counts as existing',
     code: 'E2D_STORE_EXISTS',
   });
 });
+
+test('an expired session token is named, also after a response without a body', async () => {
+  const { server, store } = await start();
+  server.faults.add({ status: 400, code: 'ExpiredToken' });
+  const expired = { ...denied, remedy: expect.stringContaining('Renew the S3 credentials') };
+  await expect(store.objects.list('', bounds())).rejects.toMatchObject(expired);
+  await expect(store.objects.create('a', bodyOf('a'), bounds())).rejects.toMatchObject(expired);
+  await expect(store.single(bounds())).rejects.toMatchObject(expired);
+});
