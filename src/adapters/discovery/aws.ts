@@ -12,9 +12,9 @@ import {
 } from '@aws-sdk/client-ec2';
 import { deadline } from '../../base/clock/deadline.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
-import { cloudAgent } from '../object-stores/cloud-agent.ts';
 import { reloadAwsConfigFiles } from '../object-stores/s3/credentials.ts';
 import { failureOf, reasonOf } from '../object-stores/s3/errors.ts';
+import { proxyHandler, type RequestHandler } from '../object-stores/s3/proxy-handler.ts';
 import { limitResponseBody } from '../object-stores/s3/response-body.ts';
 import type { FindPeers } from './find-peers.ts';
 import { parseLabels } from './labels.ts';
@@ -174,11 +174,13 @@ export async function awsRequest<T>(
 
 /** Returns client options with the region from the AWS provider chain, or else of this instance. */
 export async function awsClientOptions(): Promise<{
-  readonly requestHandler: typeof timeouts;
+  readonly requestHandler: RequestHandler;
   readonly region?: string;
 }> {
-  const httpsAgent = cloudAgent({ keepAlive: true }) ?? {};
-  const clientOptions = { requestHandler: { ...timeouts, httpsAgent } };
+  const requestHandler = proxyHandler(
+    (route) => new EC2Client({ requestHandler: { ...timeouts, ...route } }).config.requestHandler,
+  );
+  const clientOptions = { requestHandler };
   await reloadAwsConfigFiles();
   const client = new EC2Client({});
   try {

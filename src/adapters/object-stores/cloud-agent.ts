@@ -9,23 +9,32 @@ import { deadline, subscribe } from '../../base/clock/deadline.ts';
 import { pause } from '../../base/clock/pause.ts';
 import { hostPort } from '../../base/config/address.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
+import { noteDirectRoute } from '../../base/http/direct-routes.ts';
 import { ProxyRefusedError } from '../../base/http/get.ts';
 import { configuredProxy, hostOf, proxyFor } from '../../base/http/proxy.ts';
 
-/** A firewall may drop a direct connection without an answer. */
-const headStartMs = 1_000;
+/** The proxy may never answer, and the AWS clients wait only five seconds for a connection. */
+const headStartMs = 2_000;
 const connectTimeoutMs = 30_000;
 
-/** An outage must not move these to the proxy, whose address a bucket policy may deny. */
-const reachedDirectly = new Set<string>();
+/** Connections that bypass the proxy are not reused, so that requests return to it. */
+const bypasses = new WeakSet<Duplex>();
 
 /**
- * Returns the HTTPS agent for a cloud's API, or undefined if no proxy is set. It uses the proxy
- * only for a server that it cannot reach directly. Earlier releases ignored `HTTPS_PROXY` here, so
- * `NO_PROXY` may not list a private endpoint.
+ * Returns the HTTPS agent for a cloud's API, or undefined if no proxy is set. It connects directly
+ * if the proxy fails. Earlier releases preferred that, so `NO_PROXY` may lack a private endpoint.
  */
 export function cloudAgent(options: AgentOptions = {}): Agent | undefined {
   return configuredProxy(process.env) ? new CloudAgent(options) : undefined;
+}
+
+export function usesProxy(address: string): boolean {
+  try {
+    return proxyFor(new URL(`https://${address}`), process.env) !== null;
+  } catch {
+    // An invalid HTTPS_PROXY is reported like a proxy that fails.
+    return true;
+  }
 }
 
 class CloudAgent extends Agent {
@@ -47,6 +56,10 @@ class CloudAgent extends Agent {
       });
   }
 
+  override keepSocketAlive(socket: Duplex) {
+    return !bypasses.has(socket) && super.keepSocketAlive(socket);
+  }
+
   override destroy(): void {
     for (const attempt of this.#attempts) attempt.abort();
     super.destroy();
@@ -55,17 +68,19 @@ class CloudAgent extends Agent {
 
 async function connectEitherWay(options: ConnectionOptions, signal: AbortSignal): Promise<Duplex> {
   const address = hostPort(options.host ?? '', options.port ?? 443);
+  if (!usesProxy(address)) return handshake(options, signal);
+  const proxied = openTunnel(address, signal).then((socket) =>
+    handshake({ ...options, socket }, signal),
+  );
+  const timeout = pause(headStartMs, systemClock, signal).then(() => 'no answer');
+  const problem = await Promise.race([proxied.then(() => null), timeout]).catch(textOf);
+  if (problem === null || signal.aborted) return proxied;
   const direct = handshake(options, signal).then((socket) => {
-    reachedDirectly.add(address);
+    bypasses.add(socket);
+    noteDirectRoute(address, problem);
     return socket;
   });
-  await Promise.race([direct, pause(headStartMs, systemClock, signal)]).catch(() => null);
-  if (reachedDirectly.has(address) || signal.aborted) return direct;
-  const proxied = openTunnel(address, signal).then((socket) =>
-    socket === null ? direct : handshake({ ...options, socket }, signal),
-  );
   return Promise.any([direct, proxied]).catch(({ errors: [cause, ofProxy] }: AggregateError) => {
-    if (cause === ofProxy) throw cause;
     const message = `${textOf(cause)}; through HTTPS_PROXY: ${textOf(ofProxy)}`;
     // The AWS SDK decides by the code whether to retry.
     throw Object.assign(new Error(message), { code: cause.code });
@@ -83,10 +98,10 @@ async function handshake(options: ConnectionOptions, signal: AbortSignal): Promi
   }
 }
 
-/** Returns null if the address is exempt from the proxy. */
-async function openTunnel(address: string, signal: AbortSignal): Promise<Duplex | null> {
+/** Returns undefined if the address is exempt from the proxy. */
+async function openTunnel(address: string, signal: AbortSignal): Promise<Duplex | undefined> {
   const proxy = proxyFor(new URL(`https://${address}`), process.env);
-  if (proxy === null) return null;
+  if (proxy === null) return undefined;
   const { url, authorization } = proxy;
   const request = (url.protocol === 'https:' ? requestHttps : requestHttp)(url, {
     method: 'CONNECT',

@@ -8,13 +8,13 @@ import type { S3Location } from '../../../base/config/store-url.ts';
 import { textOf } from '../../../base/errors/e2d-error.ts';
 import { unusableTlsFile } from '../../../base/errors/tls-file.ts';
 import { decodePem } from '../../../base/files/pem-file.ts';
-import { cloudAgent } from '../cloud-agent.ts';
 import { readFile } from '../limited-files.ts';
 import { untilAborted } from '../retry.ts';
 import { isLargeBody, largeBodyTimeoutMs } from '../transfer.ts';
 import { credentialsOf, regionOf } from './credentials.ts';
 import { s3Error } from './errors.ts';
 import { trackPermissions } from './permissions.ts';
+import { proxyHandler, type RequestHandler } from './proxy-handler.ts';
 import { RenewingCredentials } from './renewed-credentials.ts';
 import { reduceResponses } from './response-body.ts';
 
@@ -94,9 +94,11 @@ export async function openBucket(location: S3Location, settings: S3Settings): Pr
   const credentials = credentialsOf(location, settings, region);
   const isRenewed = credentials instanceof RenewingCredentials;
   const endpoint = settings.endpoint ?? location.endpoint;
-  const connection = { connectionTimeout: CONNECT_TIMEOUT_MS, ...(await agentsFor(settings)) };
-  const handlerWith = (socketTimeout: number) =>
-    new S3({ region, requestHandler: { ...connection, socketTimeout } }).config.requestHandler;
+  const handlerFor = (agents: Agents) =>
+    handlerByBodySize((socketTimeout) => {
+      const requestHandler = { connectionTimeout: CONNECT_TIMEOUT_MS, ...agents, socketTimeout };
+      return new S3({ region, requestHandler }).config.requestHandler;
+    });
   const s3 = new S3({
     region,
     credentials: isRenewed
@@ -112,7 +114,7 @@ export async function openBucket(location: S3Location, settings: S3Settings): Pr
     responseChecksumValidation: 'WHEN_REQUIRED',
     // `Expect: 100-continue` would open a new connection for every part.
     expectContinueHeader: false,
-    requestHandler: handlerByBodySize(handlerWith),
+    requestHandler: await routedHandler(settings, handlerFor),
   });
   reduceResponses(s3);
   signWithoutBody(s3);
@@ -120,8 +122,6 @@ export async function openBucket(location: S3Location, settings: S3Settings): Pr
   if (isRenewed) credentials.watch(s3);
   return new S3Bucket(s3, location, settings);
 }
-
-type RequestHandler = S3['config']['requestHandler'];
 
 /** The SDK has one idle timeout for each HTTP handler, so a longer one needs a second handler. */
 function handlerByBodySize(handlerWith: (idleMs: number) => RequestHandler): RequestHandler {
@@ -169,16 +169,18 @@ interface Agents {
   readonly httpsAgent?: Agent | AgentOptions;
 }
 
-/** Creates the HTTP agents for a service that needs its own CA or proxy. */
-async function agentsFor({ caCertFile, proxy }: S3Settings): Promise<Agents> {
+/** Creates the HTTP handler with the service's CA and proxy. */
+async function routedHandler(
+  { caCertFile, proxy }: S3Settings,
+  handlerFor: (agents: Agents) => RequestHandler,
+): Promise<RequestHandler> {
   const trust = caCertFile === undefined ? {} : { ca: await readCaCertificates(caCertFile) };
-  if (proxy === undefined)
-    return { httpsAgent: cloudAgent({ keepAlive: true, ...trust }) ?? trust };
+  if (proxy === undefined) return proxyHandler(handlerFor, trust);
   const { HttpsProxyAgent } = await import('https-proxy-agent');
   const agent = new HttpsProxyAgent(proxy, { keepAlive: true, ...trust });
   // The constructor's options apply to the proxy connection. These apply to the service behind it.
   Object.assign(agent.options, trust);
-  return { httpAgent: agent, httpsAgent: agent };
+  return handlerFor({ httpAgent: agent, httpsAgent: agent });
 }
 
 async function readCaCertificates(path: string): Promise<string[]> {

@@ -1,10 +1,13 @@
 import dns from 'node:dns';
 import { once } from 'node:events';
-import { createServer, isIP, type LookupFunction } from 'node:net';
+import { connect, createServer, isIP, type LookupFunction } from 'node:net';
+import { pipeline } from 'node:stream';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { byTags } from '../../../../src/adapters/discovery/aws.ts';
 import { send } from '../../../../src/adapters/discovery/request-json.ts';
 import { openStore } from '../../../../src/adapters/object-stores/open-store.ts';
+import { systemClock } from '../../../../src/base/clock/clock.ts';
+import { directRouteWarnings } from '../../../../src/base/http/direct-routes.ts';
 import { startCloudServer } from '../../../support/cloud-server/cloud-server.ts';
 import { LoopbackBlock } from '../../../support/loopback.ts';
 import { proxiedHost, startProxy, startReleaseSite } from '../../../support/release-site.ts';
@@ -21,10 +24,16 @@ const forbidden = 'HTTP/1.1 403 Forbidden\r\n\r\n';
 
 /** Every name resolves to loopback. `direct` is what a connection without the proxy finds. */
 async function startNetwork(direct: 'open' | 'silent' | 'refused' = 'refused') {
-  const directHost = direct === 'open' ? '127.0.0.1' : new LoopbackBlock().next();
+  const directHost = new LoopbackBlock().next();
   const directory = temporaryDirectory('proxy');
   const site = await startReleaseSite(directory);
-  site.files.set('/backups/etcd/key?x-id=GetObject', 'value');
+  const bucket = { denies: [] as string[], routes: [] as string[] };
+  site.files.set('/backups/etcd/key?x-id=GetObject', ({ socket }, response) => {
+    const route = socket.remoteAddress === directHost ? 'direct' : 'proxy';
+    bucket.routes.push(route);
+    if (!bucket.denies.includes(route)) response.end('value');
+    else response.writeHead(403).end('<Error><Code>Forbidden</Code></Error>');
+  });
   const proxy = await startProxy(site.port);
   vi.stubEnv('HTTPS_PROXY', `http://bob:secret@${proxy.host}`);
   vi.stubEnv('NO_PROXY', 'other.test');
@@ -32,26 +41,52 @@ async function startNetwork(direct: 'open' | 'silent' | 'refused' = 'refused') {
     const address = isIP(name) ? name : directHost;
     setImmediate(() => done(null, all ? [{ address, family: 4 }] : address, 4));
   };
-  const firewall = createServer((socket) => socket.on('error', () => null).resume());
-  if (direct === 'silent') await once(firewall.listen(site.port, directHost), 'listening');
+  const firewall = createServer((socket) => {
+    if (direct === 'silent') return void socket.on('error', () => null).resume();
+    const target = connect({ host: '127.0.0.1', port: site.port, localAddress: directHost });
+    pipeline(socket, target, socket, () => null);
+  });
+  if (direct !== 'refused') await once(firewall.listen(site.port, directHost), 'listening');
   onTestFinished(() => void firewall.close());
   vi.spyOn(dns as { lookup: LookupFunction }, 'lookup').mockImplementation(lookup);
   const endpoint = `https://${proxiedHost}:${site.port}`;
-  const readFromS3 = async () => {
-    const accessKey = { id: 'id', secret: 'key' };
-    const s3 = { ...noSettings, endpoint, accessKey, region: 'r', caCertFile: site.caFile };
-    return readText((await openStore('s3://backups/etcd', { s3 })).objects, 'key');
-  };
-  return { proxy, endpoint, readFromS3, firewall, port: site.port };
+  const accessKey = { id: 'id', secret: 'key' };
+  const s3 = { ...noSettings, endpoint, accessKey, region: 'r', caCertFile: site.caFile };
+  const { objects } = await openStore('s3://backups/etcd', { s3 });
+  onTestFinished(() => objects.close());
+  const readFromS3 = () => readText(objects, 'key');
+  const warning = () => directRouteWarnings().find((text) => text.includes(`:${site.port} `));
+  return { proxy, endpoint, readFromS3, bucket, warning, port: site.port };
 }
 
-test('S3 uses the proxy if a direct connection gets no answer', async () => {
-  const { proxy, readFromS3, firewall, port } = await startNetwork('silent');
+test.each(['open', 'silent'] as const)(
+  'S3 uses the proxy if the direct route is %s',
+  async (direct) => {
+    const { proxy, readFromS3, port } = await startNetwork(direct);
+    expect(await readFromS3()).toBe('value');
+    const authorization = `Basic ${btoa('bob:secret')}`;
+    expect(proxy.tunnels).toContainEqual({ to: `${proxiedHost}:${port}`, authorization });
+  },
+);
+
+test('S3 takes the route that the bucket policy allows', async () => {
+  const { readFromS3, bucket, warning } = await startNetwork('open');
+  bucket.denies = ['proxy'];
   expect(await readFromS3()).toBe('value');
-  const authorization = `Basic ${btoa('bob:secret')}`;
-  expect(proxy.tunnels).toContainEqual({ to: `${proxiedHost}:${port}`, authorization });
-  // The server closes only once e2d has closed the direct connection.
-  await once(firewall.close(), 'close');
+  expect(warning()).toContain('NO_PROXY');
+  bucket.routes = [];
+  await readFromS3();
+  expect(bucket.routes).toEqual(['direct']);
+  bucket.denies = ['direct'];
+  await expect.poll(readFromS3, { timeout: 20_000 }).toBe('value');
+  bucket.denies = ['direct', 'proxy'];
+  await expect(readFromS3()).rejects.toThrow('403 Forbidden');
+});
+
+test('a denial is reported as such if there is no direct route', async () => {
+  const { readFromS3, bucket } = await startNetwork();
+  bucket.denies = ['proxy'];
+  await expect(readFromS3()).rejects.toThrow('403 Forbidden');
 });
 
 test('discovery uses the proxy, checks the certificate, and names a refusal', async () => {
@@ -84,10 +119,23 @@ test('a request that waits for the proxy can be cancelled', async () => {
   await Promise.all([expect(sent).rejects.toThrow(), once(proxy.clients[0]!, 'end')]);
 });
 
-test('a private S3 endpoint works although NO_PROXY does not list it', async () => {
-  const { proxy, readFromS3 } = await startNetwork('open');
-  proxy.refusal = forbidden;
+test.each([
+  ['refuses', forbidden],
+  ['hangs', ''],
+])('S3 connects directly, with a warning, while the proxy %s', async (_, refusal) => {
+  const { proxy, readFromS3, warning } = await startNetwork('open');
+  proxy.refusal = refusal;
   expect(await readFromS3()).toBe('value');
+  expect(warning()).toContain('NO_PROXY');
+  expect(warning(), 'S20').not.toContain('secret');
+  const areClosed = () => proxy.clients.every((one) => one.readableEnded || one.destroyed);
+  await expect.poll(areClosed, { timeout: 20_000 }).toBe(true);
+
+  Object.assign(proxy, { refusal: null, tunnels: [] });
+  vi.spyOn(systemClock, 'nowMs').mockReturnValue(systemClock.nowMs() + 3_600_000);
+  expect(warning()).toBeUndefined();
+  await readFromS3();
+  expect(proxy.tunnels).not.toEqual([]);
 });
 
 test.each([
