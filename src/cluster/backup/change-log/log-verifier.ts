@@ -8,6 +8,7 @@ import { continuesRun, type EtcdRun } from '../digests/etcd-run.ts';
 import { KeyChanges } from '../digests/key-digests.ts';
 import { sealProof } from '../digests/sealed-proof.ts';
 import type { StoredEnd } from '../digests/stored-end.ts';
+import { maxRecordDigests } from '../digests/stored-proofs.ts';
 import { ChangeLogDivergedError, ChangeLogEndedError } from './change-log-end.ts';
 import type { LogStart } from './log-start.ts';
 import type { RecordQueue } from './record-queue.ts';
@@ -136,7 +137,9 @@ export class LogVerifier {
       this.#firstUnverified !== null ||
       (result.verdict === 'same' && verified.revision < point.revision);
     [this.#firstUnverified, this.#backlogAfter] = [null, null];
-    const proof = this.#proofOf(verified.revision, point.revision);
+    // Readers refuse a larger record. Earlier revisions stay restorable, without a digest.
+    const first = Math.max(verified.revision, point.revision - maxRecordDigests + 1);
+    const proof = this.#proofOf(first, point.revision);
     this.#moveTo({ point, digest: hash }, proof);
     if (!lacksDigests && run === proof.run) return;
     this.#record('verified', point, proof);

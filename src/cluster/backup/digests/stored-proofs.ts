@@ -14,8 +14,9 @@ import type { SegmentSource } from '../change-log/unpacked-size.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import { openProof } from './sealed-proof.ts';
 
-/** Enough for three million revisions, which is more than a change log has. */
 const maxRecordBytes = 64 * 2 ** 20;
+/** This many digests fit into `maxRecordBytes`, also when they are encrypted. */
+export const maxRecordDigests = 3_000_000;
 
 type Log = Pick<StoredChangeLog, 'start' | 'key'>;
 

@@ -76,7 +76,7 @@ function addVerifiedRecord(record: SnapshotRecord, body: string): string {
 }
 
 /** Restores as a node does by itself, and returns the verified revision. */
-async function restore(request: RestoreRequest = { kind: 'latest' }) {
+async function restore(request: RestoreRequest = { kind: 'latest' }, skipsVerification = false) {
   const [backup, workDir] = [await store.reader(), temporaryDirectory()];
   const seeker = { lineages: [], etcdVersion: '3.6.14', mayFallBack: true };
   const fetched = await runWithPlan(backup, { request, seeker }, (plan) =>
@@ -84,6 +84,7 @@ async function restore(request: RestoreRequest = { kind: 'latest' }) {
       plan,
       {
         ...{ backup, workDir, to: join(workDir, 'content'), signal: new AbortController().signal },
+        skipsVerification,
         snapshots: store.view as unknown as OpenSnapshots,
         binaries: async () => ({ version: seeker.etcdVersion }) as EtcdBinaries,
       },
@@ -184,6 +185,16 @@ test('S35: a forged verified record is refused', async () => {
   const record = await log(snapshotAt(10), proofOf(11, 15), doubtful);
   addVerifiedRecord(record, 'forged');
   await expect(restore()).rejects.toMatchObject({ code, restorePoints: [`${record.id}@15`] });
+});
+
+test('S28: an operator can get the data unverified if its verified record is damaged', async () => {
+  const record = await log(snapshotAt(10), proofOf(11, 15), doubtful);
+  store.record(record, { kind: 'unverified', atMs: second(30) });
+  addVerifiedRecord(record, 'damaged');
+  const remedy = expect.stringContaining(`get ${record.id}@20 --skip-verification`);
+  await expect(restore()).rejects.toMatchObject({ code, remedy });
+  expect(await restore({ kind: 'revision', revision: 20, from: record.id }, true)).toBeNull();
+  expect(file.revision).toBe(20);
 });
 
 test('S35: the offer of a point says that a revert undid its history', async () => {
