@@ -8,6 +8,10 @@ const restoreTest = (test: string) => ({
   file: 'test/unit/cluster/restore/unencrypted.test.ts',
   test,
 });
+const pruneTest = (test: string) => ({
+  file: 'test/unit/cluster/backup/retention/without-key.test.ts',
+  test,
+});
 const extendedLog = {
   file: 'test/unit/cluster/backup/manager.test.ts',
   test: 'an unencrypted change log is not extended after an encrypted snapshot',
@@ -24,6 +28,39 @@ export const encryptionGuards: readonly Guard[] = [
     find: 'lineage: describe.lineage, key, listing, signal',
     without: 'lineage: describe.lineage, key, listing: { entries: [], unknown: [] }, signal',
     caughtBy: guardTest('the last snapshot of a stopped member is refused'),
+  },
+  {
+    id: 'S34-key-change',
+    rule: 'S34',
+    guard: 'a changed key makes the backup unhealthy',
+    prevents: 'All checks stay green, but the key in the safe opens no new backup.',
+    file: 'src/cluster/backup/reports/backup-verdict.ts',
+    find: 'health.keyChange',
+    without: 'false',
+    caughtBy: {
+      file: 'test/unit/cluster/backup/reports/key-change.test.ts',
+      test: 'a new key is unhealthy',
+    },
+  },
+  {
+    id: 'S34-key-evidence',
+    rule: 'S34',
+    guard: 'retention keeps the last backup of a replaced key',
+    prevents: 'The last backup that the saved key opens expires, and status turns green.',
+    file: 'machines/backup/key-change.ts',
+    find: 'if (entry) kept.set',
+    without: 'if (false) kept.set',
+    caughtBy: pruneTest('the last backup of a replaced key stays'),
+  },
+  {
+    id: 'S35-fork-without-key',
+    rule: 'S35',
+    guard: 'pruning without the key keeps what may be a branch',
+    prevents: 'A script deletes the only backup of one history.',
+    file: 'machines/backup/possible-forks.ts',
+    find: '=> suspectsIn(history, contents)',
+    without: '=> []',
+    caughtBy: pruneTest('without the key, both branches stay'),
   },
   {
     id: 'S34-segments',

@@ -3,7 +3,11 @@ import { isListedAsEncrypted } from '../../../../machines/backup/encryption.ts';
 import { ownAncestorsOf } from '../../../../machines/backup/graph/copies.ts';
 import { lineagesIn, snapshotsOf } from '../../../../machines/backup/graph/graph.ts';
 import { historiesIn } from '../../../../machines/backup/graph/histories.ts';
-import { lastBeforeKeyChange } from '../../../../machines/backup/key-change.ts';
+import {
+  lastBeforeKeyChange,
+  snapshotsWithoutKey,
+} from '../../../../machines/backup/key-change.ts';
+import { possiblyForked } from '../../../../machines/backup/possible-forks.ts';
 import {
   agesOf,
   planRetention,
@@ -198,7 +202,10 @@ async function planPruning(
   const { underTestId = snapshotUnderTest(listing, request) } = request;
   const chained = new Set(changeLogs.keys());
   const keyIds = keys.map(({ id }) => id);
-  const held = lastBeforeKeyChange(listing, { lineage, keyIds, chained });
+  const held = new Map([
+    ...possiblyForked(snapshotsWithoutKey(listing, keyIds), backup.contents),
+    ...lastBeforeKeyChange(listing, { lineage, keyIds, chained }),
+  ]);
   const retention = { ...request, ...backup.contents, policy, underTestId, chained, held };
   // Only its change log shows that another writer is still running.
   const ancestors = prunedAncestors(retention);
@@ -249,8 +256,8 @@ function missingKeyWarnings(
     .filter((keyId) => !keys.some(({ id }) => id === keyId))
     .map(
       (keyId) =>
-        `Encryption key ${keyId} was not given. If the backup has two histories, pruning can ` +
-        'delete one too early. Pass that key with --snapshot-decryption-key-file.',
+        `Encryption key ${keyId} was not given, so only names and times were checked for a ` +
+        'second history. Pass that key with --snapshot-decryption-key-file.',
     );
 }
 
