@@ -17,6 +17,7 @@ function partOf(error: ErrorInfo): BackupPart {
   const { code } = error;
   if (code.startsWith('E2D_STORE_')) return 'store';
   if (code === 'E2D_SNAPSHOT_KEY') return 'key';
+  if (code === 'revision-too-high') return 'other';
   if (code === 'E2D_DISK') return 'stateDir';
   if (credentialCodes.test(code) || isCertificateError(error)) return 'credentials';
   return code.startsWith('E2D_') || code === 'unexpected' ? 'other' : 'etcd';

@@ -115,6 +115,8 @@ export async function openSource(
     );
     return preferFollower(chosen, { ...access, urls: untried }, signal);
   }
+  const ofAllMembers = errors.find(({ code }) => code === 'revision-too-high');
+  if (ofAllMembers) throw ofAllMembers;
   const explained = [...errors.map((error) => error.message), ...connectionHints(errors)];
   throw new EtcdError(errors[0]?.code ?? 'unavailable', explained.join(' '));
 }

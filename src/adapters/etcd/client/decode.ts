@@ -22,6 +22,20 @@ export function integerFromWire(decimal: string): number {
   );
 }
 
+/** @throws EtcdError `revision-too-high`, because a rounded revision would spoil every backup. */
+export function revisionFromWire(decimal: string): number {
+  if (Number(decimal) > Number.MAX_SAFE_INTEGER) {
+    // The revision is left out, so that the message stays the same while clients write.
+    throw new EtcdError(
+      'revision-too-high',
+      "etcd's revision has reached e2d's limit of 2^53 (9007199254740992), probably through a " +
+        'restore with a very large --bump-revision. Back it up with "etcdctl snapshot save FILE". ' +
+        'To use e2d, copy the keys to a new cluster.',
+    );
+  }
+  return integerFromWire(decimal);
+}
+
 function memberFromWire(member: IMember): Member {
   return {
     id: idFromWire(member.ID),
@@ -51,7 +65,7 @@ export function statusFromWire(response: IStatusResponse): StatusResponse {
     raftTerm: integerFromWire(response.raftTerm),
     raftIndex: integerFromWire(response.raftIndex),
     raftAppliedIndex: integerFromWire(response.raftAppliedIndex),
-    revision: integerFromWire(response.header.revision),
+    revision: revisionFromWire(response.header.revision),
     dbSizeBytes: integerFromWire(response.dbSize),
     dbSizeInUseBytes: integerFromWire(response.dbSizeInUse),
     version: response.version,

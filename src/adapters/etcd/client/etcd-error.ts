@@ -42,6 +42,7 @@ export type EtcdErrorCode =
   | 'wrong-member'
   | 'wrong-cluster'
   | 'unexpected-answer'
+  | 'revision-too-high'
   | 'no-http'
   | 'lock-lost'
   | 'aborted'

@@ -1,7 +1,7 @@
 import { textOf } from '../../../base/errors/e2d-error.ts';
 import { Connection, type ConnectionOptions, currentEndpointTls } from './connection.ts';
 import { createEtcdEndpoint } from './create-endpoint.ts';
-import { alarmFromWire, idFromWire } from './decode.ts';
+import { alarmFromWire, idFromWire, revisionFromWire } from './decode.ts';
 import type { CallOptions, EtcdEndpoint, StatusResponse } from './endpoint.ts';
 import { EtcdError, ignoreAuthError, isEtcdAuthError, toEtcdError } from './etcd-error.ts';
 import { dialHttp2 } from './grpc-over-http2.ts';
@@ -135,7 +135,7 @@ function statusOf(status: Responses['StatusResponse']): StatusResponse {
     raftTerm: status.raftTerm.toNumber(),
     raftIndex: status.raftIndex.toNumber(),
     raftAppliedIndex: status.raftAppliedIndex.toNumber(),
-    revision: header.revision.toNumber(),
+    revision: revisionFromWire(header.revision.toString()),
     dbSizeBytes: status.dbSize.toNumber(),
     version: status.version,
     learner: status.isLearner,
