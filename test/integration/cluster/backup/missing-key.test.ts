@@ -56,6 +56,14 @@ test('S34: a node with the key takes over, and without one the backup stops', as
   await leader.gateway.put('/secret', 'etcd still serves');
   expect(await plainSnapshots()).toEqual([]);
 
+  writeFileSync(keyFile, randomBytes(32));
+  await restart(leader, '--snapshot-encryption-key-file', keyFile);
+  await until('the backup continues with another key, and is unhealthy', async () => {
+    const { verdicts, warnings, snapshots } = await leader.report();
+    const hasRemedy = warnings.some((one) => one.includes('retire-key'));
+    return snapshots?.last && verdicts?.backup?.state === 'unhealthy' && hasRemedy;
+  });
+
   await restart(leader, '--snapshot-encryption=false');
   await writeAndAwaitBackup(leader);
   expect(await plainSnapshots()).not.toEqual([]);
