@@ -330,6 +330,18 @@ tests:
           - exp_labels: { severity: warning, job: etcd, cluster: c1, instance: n1 }
             exp_annotations: { summary: "This cluster had backups, but they are now off. Run \"e2d status\" on n1." }
       - { eval_time: 7m, alertname: E2dBackupsTurnedOff, exp_alerts: [] }
+  - name: E2dBackupUnhealthy
+    interval: 1m
+    input_series:
+      - { series: "e2d_backup_unhealthy{job=\"etcd\",cluster=\"c1\",instance=\"n1\"}", values: "1x7" }
+      - { series: "e2d_snapshot_proof_failed{job=\"etcd\",cluster=\"c1\",instance=\"n2\"}", values: "0x6 1" }
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: E2dBackupUnhealthy
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, cluster: c1 }
+            exp_annotations: { summary: "The backup is unhealthy, although it is not behind. Run \"e2d status\" for the cause." }
+      - { eval_time: 7m, alertname: E2dBackupUnhealthy, exp_alerts: [] }
   - name: E2dBackupStoreShared
     interval: 1m
     input_series:

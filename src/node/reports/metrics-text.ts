@@ -46,6 +46,7 @@ export function metricsText(report: StatusReport | null): string {
           ...tlsGauges(report),
           ...lifecycleHookGauges(report),
           ...snapshotGauges(report),
+          backupVerdictGauge(report),
         ];
   return [up, ...gauges.map((one) => withClusterLabel(one, report?.cluster.id ?? null))]
     .filter(({ samples }) => samples.length > 0)
@@ -273,6 +274,15 @@ function causeGauges({ node, etcd, memberMetrics = [] }: StatusReport): readonly
       accessDenied === null ? null : Number(accessDenied),
     ),
   ];
+}
+
+function backupVerdictGauge({ verdicts }: StatusReport): Gauge {
+  const verdict = verdicts?.backup;
+  return gauge(
+    'e2d_backup_unhealthy',
+    'Whether status calls the backup unhealthy, for any reason. Absent while that is unknown.',
+    !verdict || isUnknown(verdict) ? null : Number(verdict.state === 'unhealthy'),
+  );
 }
 
 function unknownGauge({ verdicts }: StatusReport): Gauge {
