@@ -6,6 +6,7 @@ import type { FollowedChanges } from '../../../../../machines/backup/snapshot-fa
 import { isE2dEntry } from '../../../../../machines/backup/snapshot-order.ts';
 import { systemClock } from '../../../../../src/base/clock/clock.ts';
 import { pause } from '../../../../../src/base/clock/pause.ts';
+import { E2dError } from '../../../../../src/base/errors/e2d-error.ts';
 import { segmentFilesIn } from '../../../../../src/cluster/backup/change-log/segment-files.ts';
 import { listChangeLog } from '../../../../../src/cluster/backup/change-log/segments/change-log-layout.ts';
 import { DigestReader } from '../../../../../src/cluster/backup/digests/digest-reader.ts';
@@ -323,6 +324,19 @@ test('S35: a sealed proof reveals nothing, and opens only unchanged and in its p
   expect(() => openProof(changed.toString('base64'), 'one', key)).toThrow('changed or damaged');
   expect(() => openProof(sealed, 'other', key)).toThrow('changed or damaged');
   expect(() => openProof(sealProof(proof, 'one', null), 'one', key)).toThrow('changed or damaged');
+});
+
+test('S30: after a snapshot had to give way to etcd, an old change log continues', async () => {
+  const { objects, etcd, first } = await backedUp();
+  await first.manager.close();
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 48 * 3_600_000 });
+  onTestFinished(() => void vi.useRealTimers());
+  const second = await writerOf(objects, etcd, 'second');
+  const postponed = new E2dError('near the quota', { code: 'E2D_READ_POSTPONED' });
+  vi.spyOn(etcd.endpoint, 'snapshot').mockRejectedValueOnce(postponed);
+  await expect(second.follow()).rejects.toBe(postponed);
+  expect(await second.follow()).toMatchObject({ kind: 'continued' });
+  await second.store('later=1');
 });
 
 test('S36: digests are read once at a time, with growing pauses', async () => {
