@@ -45,6 +45,7 @@ import { activeNodeActors } from './actors.ts';
 import type { ControlMethods, ControlParameters } from './admin-api/requests.ts';
 import type { BackupDeps } from './backup-service.ts';
 import { checkOwnStore } from './check-store-method.ts';
+import { closeBackup } from './close-backup.ts';
 import { type ComposedNode, composeNode } from './compose.ts';
 import { type Connections, openConnections } from './connections.ts';
 import { ownCrashes } from './container-supervisor.ts';
@@ -342,7 +343,7 @@ const shutdownMessages = {
 
 async function openHost(config: NodeConfig, deps: RealHostDeps, owned: ResourceStack) {
   const host = await createRealHost(config, deps);
-  owned.add(host.snapshots, (one) => one.close());
+  owned.add(host.snapshots, closeBackup);
   owned.add(host.disk.start(deps.clock, deps.log), (watch) => watch.stop());
   return host;
 }

@@ -18,6 +18,7 @@ import { type BackupOnlyDeps, runBackupOnly } from '../../node/backup-only/run-b
 import { NodeControl } from '../../node/control.ts';
 import type { Invocation } from '../command.ts';
 import { etcdSearch } from '../etcd/search.ts';
+import { forceExitAfterLinger } from '../force-exit.ts';
 import { helpOf, usageError } from '../own-flags.ts';
 import { addNodeFlags } from '../status/node-flags.ts';
 import { listenForStop } from '../stop-signals.ts';
@@ -42,6 +43,7 @@ export async function run(invocation: Invocation): Promise<number> {
   } finally {
     await control.close();
     release();
+    if (invocation.terminal.ownsProcess) forceExitAfterLinger(log);
   }
 }
 

@@ -24,14 +24,12 @@ import { stopLeftoverEtcd } from '../../node/stop-leftover-etcd.ts';
 import { awaitConfig } from '../await-config.ts';
 import type { Invocation } from '../command.ts';
 import { sendHeartbeats } from '../container/heartbeat.ts';
+import { forceExitAfterLinger } from '../force-exit.ts';
 import { limitHeapGrowth } from '../heap-growth.ts';
 import { remedyOf } from '../present-error.ts';
 import { addNodeFlags } from '../status/node-flags.ts';
 import { listenForStop } from '../stop-signals.ts';
 import { sendToSystemd } from '../systemd/notify-systemd.ts';
-
-/** How long the process may stay alive after its work is done, if a resource was not closed. */
-const lingerMs = 5000;
 
 const reloadTimeoutMs = 2000;
 /** After this time, a node has loaded the code that it needs to start etcd. */
@@ -176,16 +174,4 @@ async function earlyLogging(flags: CommandLine, environment: HostEnvironment): P
     verbose: false,
   }));
   return loggingOf(values, environment);
-}
-
-/** Forces the process to exit if it is still alive after `lingerMs`. */
-function forceExitAfterLinger(log: Log | null): void {
-  const timer = setTimeout(() => {
-    const left = process.getActiveResourcesInfo();
-    log?.error({ left }, 'The node stopped, but some resources are still open. Forcing exit.');
-    // `process.exit` waits for I/O threads, and one blocked on a hung mount may never return.
-    if (left.some((name) => /^F(SReq|ileHandle)/i.test(name))) process.kill(process.pid, 'SIGKILL');
-    process.exit();
-  }, lingerMs);
-  timer.unref();
 }

@@ -26,6 +26,7 @@ import { toErrorInfo } from '../../cluster/shared/to-error-data.ts';
 import type { ControlMethods } from '../admin-api/requests.ts';
 import { ownChartHash } from '../chart-hash.ts';
 import { checkOwnStore } from '../check-store-method.ts';
+import { closeBackup } from '../close-backup.ts';
 import type { NodeControl } from '../control.ts';
 import { Driver } from '../driver/driver.ts';
 import { ResourceStack } from '../driver/resource-stack.ts';
@@ -149,7 +150,15 @@ async function runChart(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: R
   backup.startWatching();
   restartAfterRenewal(config, { driver, backup, certificate, log }, owned);
   const last = await driver.ended;
+  if (last.matches('failed') || stop.force.aborted) warnOfUnstored(status(), log);
   if (last.matches('failed')) throw failureOf(last, lastThrown);
+}
+
+/** S30: says which writes an incomplete stop may have left out. */
+function warnOfUnstored({ snapshots }: StatusReport, log: Log): void {
+  const revision = snapshots?.health?.restorableRevision;
+  const writes = revision ? `Writes after revision ${revision}` : 'The last writes';
+  log.warn({ rule: 'S30' }, `${writes} may be missing from the backup store.`);
 }
 
 interface RunningParts extends Pick<ReturnType<typeof openBackup>, 'backup'> {
@@ -227,7 +236,7 @@ function openBackup(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: Resou
     resumePoint: resumePointIn(stateDir),
   });
   owned.add(source, (one) => one.close());
-  owned.add(backup, (one) => one.close());
+  owned.add(backup, closeBackup);
   return { backup, source };
 }
 

@@ -1,8 +1,11 @@
+import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { Etcd3 } from 'etcd3';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { createEtcdEndpoint } from '../../../../src/adapters/etcd/client/create-endpoint.ts';
 import {
   createPinnedEndpoint,
   type PinnedEndpoint,
@@ -18,6 +21,7 @@ import { dataKey } from '../../../../src/cluster/backup/listing/layout.ts';
 import { snapshotSourceOf } from '../../../../src/cluster/backup/snapshots/member-snapshot-source.ts';
 import { saveSnapshot } from '../../../../src/cluster/backup/snapshots/save-snapshot.ts';
 import { realBackupHost } from '../../../../src/node/real-backup-host.ts';
+import { BackupProcess } from '../../../support/backup-process.ts';
 import { type EtcdCluster, startEtcdCluster } from '../../../support/etcd-launcher.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
@@ -126,6 +130,40 @@ test('S19: a slow read of the digests gives way to a defragmentation', async () 
   expect(await reading).toMatchObject({ name: 'EtcdError', code: 'unavailable' });
 });
 
+/** Once the pipe exists, link(2) blocks its thread as on a hung share. */
+const hangingLink = (pipe: string) => `
+  const fs = require('node:fs');
+  const [pipe, { link }] = [${JSON.stringify(pipe)}, fs.promises];
+  fs.promises.link = (...args) => {
+    if (!fs.existsSync(pipe)) return link(...args);
+    fs.writeFileSync(pipe + '.hangs', '');
+    return fs.promises.open(pipe, 'r');
+  };
+  require('node:module').syncBuiltinESMExports();`;
+
+test('S30: e2d backup exits although its share hangs, and says what may be missing', async () => {
+  const directory = temporaryDirectory();
+  const [pipe, preload] = [join(directory, 'pipe'), join(directory, 'preload.cjs')];
+  writeFileSync(preload, hangingLink(pipe));
+  const backup = new BackupProcess(
+    ['--etcd-endpoints', endpoint.url, '--snapshot-backup-url', `file://${temporaryDirectory()}`],
+    { NODE_OPTIONS: `--require ${preload}`, E2D_SNAPSHOT_VERIFY_INTERVAL: '0' },
+  );
+  onTestFinished(() => backup.destroy());
+  const { revision } = await endpoint.status();
+  await backup.hasStored(revision);
+  execFileSync('mkfifo', [pipe]);
+  await client.put('/unstored').value('x');
+  await backup.until('the share hangs', async () => existsSync(`${pipe}.hangs`));
+  // The second signal saves the test the wait for the deadline.
+  backup.signal('SIGTERM');
+  await backup.until('e2d stops', async () =>
+    (await backup.report()).node.state.includes('finishing'),
+  );
+  await backup.end();
+  expect(backup.log).toContain(`Writes after revision ${revision} may be missing`);
+}, 180_000);
+
 test('S19: a full database gets its snapshot, although rejected writes use pages', async () => {
   withoutScratchSpace();
   const fill = async () => {
@@ -134,8 +172,14 @@ test('S19: a full database gets its snapshot, although rejected writes use pages
   await expect(fill()).rejects.toThrow('space exceeded');
   expect((await endpoint.status()).alarms).toMatchObject([{ kind: 'nospace' }]);
   const { saving, resume } = await saveSlowly();
+  // The other client's circuit breaker would hold these writes back.
+  const writer = createEtcdEndpoint(endpoint.url);
+  onTestFinished(() => writer.close());
   for (let count = 0; count < 10; count += 1)
-    await Promise.all([expect(fill()).rejects.toThrow('space exceeded'), setTimeout(250)]);
+    await Promise.all([
+      expect(writer.put('/fill', 'x')).rejects.toMatchObject({ code: 'no-space' }),
+      setTimeout(250),
+    ]);
   resume();
   await saving;
 });
