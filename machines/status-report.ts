@@ -433,6 +433,10 @@ export interface BackupHealthReport {
   readonly isUnknownTooLong?: true;
   /** No node has the encryption key, so the backup is unhealthy even without new writes (S34). */
   readonly lacksKey?: true;
+  /** S38: the names of the members whose data differs from the majority. Absent if none. */
+  readonly damagedMembers?: readonly string[];
+  /** S38: the backup has two histories, and either may be the damaged one. */
+  readonly isDisputed?: true;
   /** S34: this node encrypts with `keyId`, and lacks keys that no operator has retired. */
   readonly keyChange?: { readonly keyId: string; readonly missingKeyIds: readonly string[] };
 }

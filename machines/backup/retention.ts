@@ -5,6 +5,7 @@ import { clonesIn, snapshotsToCompare } from './graph/clones.ts';
 import { currentLineage } from './graph/current-lineage.ts';
 import { lastActiveMs, mayOverlap } from './graph/external-lineages.ts';
 import { type Lineage, snapshotsOf } from './graph/graph.ts';
+import { heldForDispute } from './graph/open-dispute.ts';
 import { rollBacksIn } from './graph/rollbacks.ts';
 import { endedInSeries, seriesUpTo } from './graph/series.ts';
 import type { SegmentRange, StoreContents } from './planner/types.ts';
@@ -85,13 +86,14 @@ const MASS_PRUNE_THRESHOLD = 5;
  * snapshot old (see `agesOf`).
  */
 export function planRetention(request: RetentionRequest): RetentionPlan {
-  const { policy, lineage, held, force = false } = request;
+  const { policy, lineage, force = false } = request;
+  const held = new Map([...(request.held ?? []), ...heldForDispute(request.entries, lineage)]);
   const facts = factsOf(request);
   const { entries } = facts;
   const window = windowUnder(policy, facts);
   const wanted = new Map(keptUnder(policy, facts, window));
   for (const entry of entries) {
-    const reason = held?.get(entry.id);
+    const reason = held.get(entry.id);
     if (reason !== undefined && !wanted.has(entry)) wanted.set(entry, reason);
   }
   const kept = withDescent(wanted, facts, request);
@@ -110,7 +112,7 @@ export function planRetention(request: RetentionRequest): RetentionPlan {
     const keepsLog = (entry: E2dEntry) =>
       kept.has(entry) &&
       (entry === growing ||
-        held?.has(entry.id) ||
+        held.has(entry.id) ||
         facts.ofClones.has(entry) ||
         window.withLog.has(entry));
     const unchained = entries.filter((entry) => facts.chained.has(entry.id) && !keepsLog(entry));

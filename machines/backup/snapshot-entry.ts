@@ -30,6 +30,8 @@ export type SnapshotEntry = {
        * shutdown record. `retired`: it was shut down, and another cluster may have outlived it.
        */
       readonly end?: 'takenOver' | 'retired';
+      /** S38: the dispute that it started is over. */
+      readonly isSettled?: true;
     }
   /** Written by etcd-manager. Its lineage, revision and hash are not known in advance. */
   | { readonly kind: 'etcd-manager'; readonly etcdVersion: string }

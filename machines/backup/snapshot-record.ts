@@ -42,6 +42,16 @@ export interface LineageEnd {
   readonly revision: number;
 }
 
+/** S38: why a snapshot starts a new history, if that is not simply a revert. */
+export interface Contradiction {
+  /** The last snapshot of the undisputed history that came before. */
+  readonly snapshotId: string;
+  /** A majority of at least two members contradicted the backup. */
+  readonly hasMajority: boolean;
+  readonly isRevert: boolean;
+  readonly isDisputed: boolean;
+}
+
 /** A snapshot's metadata, stored as `e2d.json` alongside its data. It is complete when written. */
 export interface SnapshotRecord {
   readonly version: 1;
@@ -78,6 +88,7 @@ export interface SnapshotRecord {
    * ordinal in the backup store. Versions of e2d that did not distinguish histories omit it.
    */
   readonly ordinal: number;
+  readonly contradiction?: Contradiction;
   readonly members: readonly (Member & {
     /** The cloud instance id of its machine. */
     readonly machine?: string;

@@ -1,6 +1,7 @@
 /** The code that only a node with a backup store needs. Other nodes do not load it. */
 
 export { LocalRuns } from '../cluster/backup/digests/local-runs.ts';
+export { pooledMembers } from '../cluster/backup/disputes/other-members.ts';
 export { StoreManager } from '../cluster/backup/manager.ts';
 export { revisionOf } from '../cluster/backup/store-watch.ts';
 export { isUndonePoint, restorableUpTo } from '../cluster/shutdown/backup-end.ts';

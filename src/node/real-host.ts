@@ -63,6 +63,7 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
       config: config.snapshots,
       ...backup.realBackupHost({ clock, stateDir, node: markerLocation, binaries }),
       ...(runs && { runOf: runs.runOf }),
+      otherMembers: backup.pooledMembers(endpoints),
       lineage: async () => (await disk.readIdentity())?.lineage ?? null,
       revision: () => backup.revisionOf(endpoints.at(config.urls.clientAdvertise)),
       onProblem: throttledLogger((message) => log.warn({ rule: 'S19' }, message), clock),

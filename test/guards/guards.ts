@@ -5,6 +5,7 @@ import { backupOnlyGuards } from './backup-only-guards.ts';
 import { compactionGuards } from './compaction-guards.ts';
 import { copyGuards } from './copy-guards.ts';
 import { corpusGuards } from './corpus-guards.ts';
+import { disputeGuards } from './dispute-guards.ts';
 import { encryptionGuards } from './encryption-guards.ts';
 import { etcdGuards } from './etcd-guards.ts';
 import { etcdRunGuards } from './etcd-run-guards.ts';
@@ -71,6 +72,7 @@ export const guards: readonly Guard[] = [
   ...versionGuards,
   ...wiringGuards,
   ...writerGuards,
+  ...disputeGuards,
   ...streamGuards,
   ...adoptionGuards,
   ...backupOnlyGuards,

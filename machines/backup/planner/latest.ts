@@ -14,6 +14,7 @@ import { parseSnapshotId, utcSeconds } from '../snapshot-id.ts';
 import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
 import { mayBeNewer } from '../stored-lineage.ts';
 import { type Branch, branchesOf } from './branches.ts';
+import { unlessDisputed } from './disputed.ts';
 import { type Answer, chooseBranch } from './forks.ts';
 import {
   ambiguous,
@@ -76,11 +77,15 @@ export function planLatest(all: StoreContents, requester: Requester): Outcome {
     return noUsableSnapshot(newer[0] ?? found.passedOver[0], entry, requester);
   }
   const blockingSnapshots = found.inDoubt.map(({ id, problem }) => ({ id, sentence: problem }));
-  return planSkipping(
+  const latest = planSkipping(
     { first, newer, doubts: [...blockingSnapshots, ...withoutRecord(first, all)] },
     contents,
     requester,
   );
+  // An operator has already chosen, and the restored cluster has no snapshot of its own yet.
+  const { lastSeen } = requester;
+  if (lastSeen?.isChosen && !hasLineage(all.entries, lastSeen.lineage)) return latest;
+  return unlessDisputed(latest, all, (from) => planEndOfHistory(from, all, requester));
 }
 
 /** Plans the newest stored revision of a snapshot's history, even if a restore discarded it. */

@@ -436,6 +436,20 @@ export const snapshotCommands: readonly Command[] = [
     load: () => import('./delete.ts'),
   },
   {
+    words: ['snapshot', 'accept'],
+    needsCurrentStore: true,
+    summary: "end a dispute by confirming that etcd's current data is correct",
+    flags: { ...store, ...nodeSelectionFlags },
+    argument: id,
+    examples: [
+      {
+        does: 'Accept the history that status names',
+        line: 'e2d snapshot accept 2026-11-21T10:00:00Z-000000012345-a1b2c3',
+      },
+    ],
+    load: () => import('./accept.ts'),
+  },
+  {
     words: ['snapshot', 'retire-key'],
     needsCurrentStore: true,
     summary: 'confirm that an old encryption key is no longer needed',

@@ -1,8 +1,11 @@
 import { access, constants, readdir, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { openDispute } from '../../../machines/backup/graph/open-dispute.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import { storedLineageState } from '../../../machines/backup/stored-lineage.ts';
+import { memberName } from '../../../machines/quorum.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import { readClusterRecord } from '../../adapters/etcd/e2d-keys/cluster-record.ts';
 import { makeFileRoot } from '../../adapters/object-stores/directory/paths.ts';
@@ -12,15 +15,19 @@ import { badConfig } from '../../base/config/bad-config.ts';
 import { resolvePaths } from '../../base/config/paths.ts';
 import { parseStoreUrl } from '../../base/config/store-url.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { Arbiter } from '../../cluster/backup/disputes/arbiter.ts';
+import { damageWarning } from '../../cluster/backup/disputes/dispute-status.ts';
+import { pooledMembers } from '../../cluster/backup/disputes/other-members.ts';
 import { requireSpaceForFile } from '../../cluster/backup/snapshots/disk-space.ts';
 import { snapshotSourceOf } from '../../cluster/backup/snapshots/member-snapshot-source.ts';
 import { saveToFile } from '../../cluster/backup/snapshots/save-to-file.ts';
 import type { SaveProgress } from '../../cluster/backup/snapshots/snapshot-source.ts';
 import { takeAndUploadSnapshot } from '../../cluster/backup/snapshots/take-and-upload-snapshot.ts';
+import type { EtcdCluster } from '../../cluster/membership/transfer-leadership.ts';
 import { askSave, type SavedSnapshot } from '../backup/ask-save.ts';
 import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
-import { withOwnEtcd } from '../etcd/own-cluster.ts';
+import { withOwnCluster } from '../etcd/own-cluster.ts';
 import { formatSize } from '../output/amounts.ts';
 import { byteProgress } from '../output/byte-progress.ts';
 import { commandFlag, helpOf, isOn } from '../own-flags.ts';
@@ -35,9 +42,9 @@ export async function run(invocation: Invocation): Promise<number> {
     const context = { invocation, session, wanted };
     const stateDir = await stateDirOfBackup(context);
     if (stateDir !== null) return saveThroughBackup(stateDir, context);
-    return withOwnEtcd(invocation, session, async (etcd) => {
-      if (wanted.output === undefined) return saveIntoStore(etcd, context);
-      return saveIntoFile(etcd, wanted.output, context);
+    return withOwnCluster(invocation, session, async (cluster, node) => {
+      if (wanted.output !== undefined) return saveIntoFile(cluster.own, wanted.output, context);
+      return saveIntoStore(cluster, (await node()).report, context);
     });
   });
 }
@@ -127,8 +134,15 @@ function saveOptionsOf(invocation: Invocation): SaveOptions {
   throw badConfig({ problems, warnings: [] }, helpOf(invocation.command));
 }
 
+/** S38: a node that has compared its running etcd with the backup would have noticed a revert. */
+function hasComparedEtcd(report: StatusReport | null): boolean {
+  const { health, last } = report?.snapshots ?? {};
+  return Boolean(last && health && !health.isUncompared && !health.unknown);
+}
+
 async function saveIntoStore(
-  etcd: EtcdEndpoint,
+  { own: etcd, endpoints }: EtcdCluster,
+  report: StatusReport | null,
   { invocation, session, wanted: { to } }: SaveContext,
 ): Promise<number> {
   const { signal, values } = session;
@@ -147,18 +161,30 @@ async function saveIntoStore(
     const usesNodeStore = url === undefined && newest !== null;
     const retention = usesNodeStore ? newest.record.retention : snapshots.config.retention;
     const withRetention = { ...snapshots, config: { ...snapshots.config, retention } };
-    const record = await takeAndUploadSnapshot(withRetention, {
-      seen,
-      lineage: cluster.lineage,
-      requiredSize: cluster.requiredSize,
-      endpoint: etcd,
-      trigger: 'request',
-      environment: { spoolDir: await spoolDirOf(session) },
-      clock: systemClock,
-      signal,
-      onProblem: (message) => terminal.err(`Warning: ${message}\n`),
-      onProgress: (update) => progress.show(toTaskProgress(update)),
-    }).finally(() => progress.end());
+    const onProblem = (message: string) => terminal.err(`Warning: ${message}\n`);
+    const asking = { otherMembers: pooledMembers(endpoints), open: async () => snapshots };
+    const arbiter = new Arbiter({ ...asking, clock: systemClock, onProblem });
+    const isOwnStore = seen.entries.some(({ id }) => id === report?.snapshots?.last?.id);
+    const take = async (endpoint: EtcdEndpoint) =>
+      takeAndUploadSnapshot(withRetention, {
+        arbiter,
+        isRevertRuledOut: isOwnStore && hasComparedEtcd(report),
+        seen,
+        lineage: cluster.lineage,
+        requiredSize: cluster.requiredSize,
+        endpoint,
+        trigger: 'request',
+        environment: { spoolDir: await spoolDirOf(session) },
+        clock: systemClock,
+        signal,
+        onProblem,
+        onProgress: (update) => progress.show(toTaskProgress(update)),
+      });
+    const record = await arbiter.withIntactMember(etcd, signal, take).finally(() => progress.end());
+    if (openDispute(seen.entries, cluster.lineage) === undefined) {
+      for (const member of arbiter.verdicts.damagedAmong(record.clusterId ?? null, record.members))
+        onProblem(damageWarning(memberName(member)));
+    }
     const tookMs = systemClock.nowMs() - startedMs;
     const { place } = snapshots.catalogue.store.objects;
     return printSaved({ place, record, isNew: true }, tookMs, invocation);

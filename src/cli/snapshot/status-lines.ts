@@ -54,6 +54,9 @@ function describeHealth(health: BackupHealthReport, tests: RestoreTests): string
   const { behindMs, limitMs, restorableRevision: revision, checkedAgoMs } = health;
   if (health.lacksKey) return 'UNHEALTHY, stopped because the encryption key is missing';
   if (health.keyChange) return 'UNHEALTHY, the encryption key has changed';
+  if (health.isDisputed) return "UNHEALTHY, disputed: etcd's data contradicts the earlier backup";
+  if (health.damagedMembers)
+    return `UNHEALTHY, the data of ${health.damagedMembers.join(' and ')} is damaged`;
   const verdict = backupVerdict(health, tests);
   if (isUnknown(verdict)) return describeUnknown(verdict, formatAge);
   const ago = checkedAgoMs < 1_000 ? null : `${formatAge(checkedAgoMs)} ago`;

@@ -30,6 +30,7 @@ import { explainDiskError } from '../../base/errors/disk-errors.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import type { Log } from '../../base/log/create-log.ts';
 import type { EtcdRun } from '../backup/digests/etcd-run.ts';
+import { DamagedMemberError } from '../backup/disputes/damaged-member-error.ts';
 import type { SnapshotRequest } from '../backup/host.ts';
 import type { Listing } from '../backup/listing/read-catalogue.ts';
 import type { StoreManager } from '../backup/manager.ts';
@@ -130,7 +131,14 @@ export class BackupSource {
     const cluster = await this.#awaitStore(this.#knownCluster(signal));
     const known = { failedUrl: previous?.endpoint.url, foreign: this.#others.found, ...cluster };
     this.#awaited = 'etcd';
-    const source = await open(this.#deps, known, signal).finally(() => {
+    const refuse = (candidate: OpenSource) => {
+      // S38: the new lineage must get the data of the majority that has ended the last one.
+      const isOutvoted =
+        previous?.check?.doubt && this.#deps.backup.arbiter.wasOutvoted(candidate.status);
+      if (isOutvoted || this.#isDamaged(candidate))
+        throw new DamagedMemberError(candidate.endpoint.url);
+    };
+    const source = await open({ ...this.#deps, refuse }, known, signal).finally(() => {
       this.#awaited = 'store';
     });
     const { endpoint, status, reading } = source;
@@ -208,6 +216,7 @@ export class BackupSource {
       try {
         await pause(checkEveryMs, clock, signal);
         const { status, reading } = await checkSource(endpoint, clock, signal);
+        if (this.#isDamaged(current)) return new DamagedMemberError(endpoint.url).toInfo();
         stop.throwIfAborted();
         this.#current = { ...current, status, reading };
         void this.#updateResumePoint();
@@ -289,6 +298,7 @@ export class BackupSource {
   async #storeLastWrites(signal: AbortSignal): Promise<void> {
     const { log, clock } = this.#deps;
     try {
+      if (this.#isDamaged(this.#require())) this.close();
       if (this.#require().endpoint.lost.aborted) await this.connect(signal, openQuickly);
       const { endpoint } = this.#require();
       await checkSource(endpoint, clock, signal);
@@ -334,7 +344,15 @@ export class BackupSource {
   }
 
   async #listStore(signal: AbortSignal) {
-    return (await this.#deps.backup.open()).catalogue.list({ signal });
+    const { backup } = this.#deps;
+    const listing = await (await backup.open()).catalogue.list({ signal });
+    backup.arbiter.verdicts.note(listing);
+    return listing;
+  }
+
+  #isDamaged({ status, reading }: OpenSource): boolean {
+    const voters = votersOf(reading.observation?.members ?? []);
+    return this.#deps.backup.arbiter.isDamaged({ ...status, voters });
   }
 
   async #knownCluster(signal: AbortSignal) {

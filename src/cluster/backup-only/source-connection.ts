@@ -28,6 +28,8 @@ export interface SourceAccess {
   readonly clock: Pick<Timers, 'nowMs'>;
   readonly dial: (url: string) => Promise<PinnedEndpoint>;
   readonly timers?: Timers;
+  /** S38: throws for a member that must not be backed up. */
+  readonly refuse?: (source: OpenSource) => void;
 }
 
 /** Reads a member's status through the quorum, so that a lagging member does not seem restored. */
@@ -85,6 +87,7 @@ export async function openSource(
         const source = { endpoint, ...(await checkSource(endpoint, clock, signal)) };
         // Nothing could be compared or backed up, so a new lineage would only end the old one.
         if (source.denial !== null) throw source.denial;
+        access.refuse?.(source);
         const { clusterId } = source.status;
         if (cluster === null || clusterId === cluster.clusterId) return source;
         if (urls.includes(url) && foreign.get(url) !== clusterId) others.push(source);
@@ -124,7 +127,7 @@ export async function openSource(
 /** S36: snapshots load the member that sends them, and every write waits for the leader. */
 async function preferFollower(
   source: OpenSource,
-  { urls, clock, dial, timers }: SourceAccess,
+  { urls, clock, dial, timers, refuse }: SourceAccess,
   signal: AbortSignal,
 ): Promise<OpenSource> {
   const { memberId, leaderId } = source.status;
@@ -134,6 +137,7 @@ async function preferFollower(
   const endpoints = dialed.filter((endpoint) => endpoint !== null);
   const followers = endpoints.map(async (endpoint) => {
     const check = await checkSource(endpoint, clock, limit);
+    refuse?.({ endpoint, ...check });
     const { status, denial } = check;
     const follows = haveSameLeader(status, source.status);
     if (follows && status.memberId !== leaderId && denial === null) return { endpoint, ...check };

@@ -33,9 +33,15 @@ import {
   type HistoryVerdict,
 } from './digests/compare-history.ts';
 import { DigestReader, type DigestReaderDeps } from './digests/digest-reader.ts';
+import { Arbiter } from './disputes/arbiter.ts';
+import { DisputeStatus } from './disputes/dispute-status.ts';
+import { isLeftBehind, MemberChoice } from './disputes/member-choice.ts';
+import type { OtherMembers } from './disputes/other-members.ts';
+import { Review } from './disputes/review.ts';
 import { withEncryptionGuard } from './encryption-guard.ts';
 import type { SnapshotManager, SnapshotRequest } from './host.ts';
 import { BackupReader, type RestoreRequester } from './listing/backup-reader.ts';
+import type { Listing } from './listing/read-catalogue.ts';
 import { readControl } from './listing/read-control.ts';
 import { candidatesIn, seenByRestore, toStoreReading } from './listing/read-store.ts';
 import { pointInsteadOfLatest } from './listing/restorable-points.ts';
@@ -62,6 +68,7 @@ const readsPerRecordCheck = 30;
 
 export interface ManagerDeps extends ClusterProbes, BackupHost, Pick<DigestReaderDeps, 'runOf'> {
   readonly config: SnapshotConfig;
+  readonly otherMembers?: OtherMembers;
   readonly onProblem: (message: string) => void;
   readonly onOtherCluster?: (warning: string) => void;
 }
@@ -70,6 +77,10 @@ export interface ManagerDeps extends ClusterProbes, BackupHost, Pick<DigestReade
 export class StoreManager implements SnapshotManager {
   readonly health: BackupHealth;
   readonly memory: StoreMemory;
+  readonly arbiter: Arbiter;
+  readonly #members: MemberChoice;
+  readonly #review: Review;
+  readonly #disputes: DisputeStatus;
   readonly #deps: ManagerDeps;
   readonly #watch: StoreWatch;
   readonly #continuousBackup: ContinuousBackup;
@@ -95,7 +106,18 @@ export class StoreManager implements SnapshotManager {
     const memory = new StoreMemory({ ...deps, open });
     const files = withEncryptionGuard(deps.files, open);
     const reader = new DigestReader({ ...deps, scan: deps.environment?.scan });
-    const changes = new ContinuousBackup({ ...deps, files, reader, open });
+    const asking = { ...deps, open, scan: deps.environment?.scan };
+    const arbiter = new Arbiter(asking);
+    this.arbiter = arbiter;
+    this.#members = new MemberChoice(arbiter);
+    this.#disputes = new DisputeStatus(arbiter.verdicts);
+    this.#review = new Review({
+      ...asking,
+      verdicts: arbiter.verdicts,
+      onOverruled: () => this.#members.restartLog(),
+      onSettled: () => this.#watch.readSoon(),
+    });
+    const changes = new ContinuousBackup({ ...deps, files, reader, arbiter, open });
     const onTaken = (record: SnapshotRecord) => this.#recordNewest(record);
     this.memory = memory;
     this.#reader = reader;
@@ -104,7 +126,7 @@ export class StoreManager implements SnapshotManager {
     this.#progress = new SnapshotProgress(deps.clock);
     this.#keys = new KeyChangeWatch(deps.onProblem);
     this.#waits = new StoreWaits(deps.clock);
-    const parts = { memory, changes, reader, progress: this.#progress };
+    const parts = { memory, changes, reader, arbiter, progress: this.#progress };
     this.#taker = new SnapshotTaker({ ...deps, ...parts, open, compare, onTaken });
     const forks = new ForkWatch({ ...deps, onFork: (id) => changes.noteFork(id) });
     this.#continuity = new ContinuityWatch(
@@ -117,6 +139,7 @@ export class StoreManager implements SnapshotManager {
       open,
       continuity: this.#continuity,
       onGap: (gap) => changes.noteGap(gap),
+      onReadByWriter: (...read) => this.#checkDisputes(...read),
       remember: (record) => memory.remember(record),
     });
     this.health = new BackupHealth(deps.clock, this.#watch);
@@ -156,6 +179,7 @@ export class StoreManager implements SnapshotManager {
 
   warnings(): readonly StatusWarning[] {
     return [
+      ...warningsOfKind('backup', this.#disputes.warnings),
       ...this.#watch.warnings(),
       ...warningsOfKind('backup-store', [this.#waits.warning()]),
       ...warningsOfKind('backup', [this.#reader.warning()]),
@@ -168,6 +192,7 @@ export class StoreManager implements SnapshotManager {
     this.#keys.check(this.#opened, snapshot.context.identity.lineage);
     return [
       ...this.#waits.logEvents(),
+      ...this.#disputes.logEvents(snapshot.context, this.#opened?.catalogue.lastListing),
       ...this.#progress.logEvents(),
       ...this.health.noteStep(snapshot),
     ];
@@ -187,6 +212,7 @@ export class StoreManager implements SnapshotManager {
       storing: this.#continuousBackup.report(),
       backupHealth: {
         ...backupHealth,
+        ...this.#disputes.check(context, this.#opened?.catalogue.lastListing),
         ...this.#keys.check(this.#opened, context.identity.lineage),
       },
     };
@@ -329,13 +355,24 @@ export class StoreManager implements SnapshotManager {
   }
 
   take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot> {
-    return this.#taker.take(request, signal);
+    return this.#members.take(request, signal, (chosen) => this.#taker.take(chosen, signal));
+  }
+
+  #checkDisputes(listing: Listing, lineage: string, signal: AbortSignal): void {
+    if (isLeftBehind(this.#continuousBackup.followedId, listing)) {
+      this.#members.restartLog();
+      // S38: the kept digests may be from before the damage.
+      this.#reader.forget();
+    }
+    const endpoint = this.#members.own;
+    this.arbiter.verdicts.note(listing);
+    if (endpoint !== null) this.#review.start(listing, { lineage, endpoint, signal });
   }
 
   /** S35: compares etcd with the end of a stored lineage. A watch shares the read with it. */
   async compare({ lineage, endpoint }: LogOwner, signal: AbortSignal): Promise<HistoryVerdict> {
     const comparison = { endpoint, reader: this.#reader, clock: this.#deps.clock, signal };
-    return compareWithStored(await this.open(), lineage, comparison);
+    return compareWithStored(await this.open(), lineage, { ...comparison, arbiter: this.arbiter });
   }
 
   async compareStopped({ lineage, endpoint }: LogOwner, signal: AbortSignal) {
@@ -349,10 +386,12 @@ export class StoreManager implements SnapshotManager {
   }
 
   followChanges(snapshotId: string, endpoint: EtcdEndpoint): Observable<FollowedChanges> {
+    this.#members.own = endpoint;
+    const source = this.#members.sourceFor(endpoint);
     // S24: a backfill or a reconnect may upload the changes that failed. The chart would then
     // report the failure, and take snapshots instead, until the next write. So it uploads again.
-    return this.#continuousBackup
-      .follow({ snapshotId, endpoint })
+    return this.#members
+      .follow(snapshotId, this.#continuousBackup.follow({ snapshotId, endpoint: source }))
       .pipe(map((changes) => (this.#hasUploadFailed ? { ...changes, waits: true } : changes)));
   }
 
@@ -362,7 +401,8 @@ export class StoreManager implements SnapshotManager {
   ): Promise<StoredChanges | null> {
     if (!areLast) return this.#upload(signal);
     await this.#expireListing();
-    return this.#continuousBackup.storeLast(signal, owner);
+    const intact = owner && { ...owner, endpoint: this.#members.sourceFor(owner.endpoint) };
+    return this.#continuousBackup.storeLast(signal, intact);
   }
 
   #upload(signal: AbortSignal): Promise<StoredChanges | null> {

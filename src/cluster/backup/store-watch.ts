@@ -109,6 +109,8 @@ interface WatchedStore {
   readonly open: () => Promise<OpenSnapshots>;
   readonly continuity?: ContinuityWatch;
   readonly onGap?: (gap: ChangeLogGap) => void;
+  /** Called after each read, while this node writes the backup. */
+  readonly onReadByWriter?: (listing: Listing, lineage: string, signal: AbortSignal) => void;
   /** Records the newest snapshot on this machine. */
   readonly remember: (record: SnapshotRecord) => Promise<void>;
 }
@@ -307,6 +309,7 @@ export class StoreWatch {
     const lineage = await this.#deps.lineage();
     if (lineage === null) return;
     this.#noteOtherClusters(listing, lineage);
+    if (expectedId !== null) this.#store.onReadByWriter?.(listing, lineage, signal);
     this.#noteRestoreTests(snapshotsWithTests(entries, lineage));
     const snapshots = snapshotsOf(entries, lineage);
     const changes =

@@ -49,6 +49,7 @@ export const logEventMeanings = {
     'Continuous backup cannot continue from the last snapshot. It restarts from a new one.',
   'backup.testFailed': 'A restore test failed.',
   'backup.behind': 'Writes older than the limit cannot be restored from the backup store.',
+  'backup.contradicted': "A member's data is damaged, or the backup is disputed.",
   'backup.caughtUp': 'The backup is within its limit again.',
   'snapshot.progress': 'A snapshot that takes long is still being uploaded or verified.',
   'snapshot.stored': "A lineage's first snapshot, or one that took long, is in the backup store.",

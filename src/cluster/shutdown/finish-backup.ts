@@ -114,7 +114,8 @@ async function storeLastWrites(finishing: Finishing): Promise<string | null> {
   if ('problem' in outcome) return outcome.problem;
   if (await clusterServes(finishing)) return othersServe;
   const run = resources.host.runs?.runOf(owner.endpoint)?.id;
-  await host.saveStoppedData({ ...outcome.snapshotBase, run }, signal);
+  const memberId = (await resources.host.readIdentity())?.memberId;
+  await host.saveStoppedData({ ...outcome.snapshotBase, run, memberId }, signal);
   finishing.onProgress({ storedRevision: data.revision });
   return null;
 }

@@ -30,6 +30,7 @@ export type FirstSnapshot = Pick<
 export type SnapshotBase = ((E2dEntry & { readonly isUndone?: true }) | FirstSnapshot) & {
   /** The ID of the etcd process that has stopped. Its peers then need no comparison (S35). */
   readonly run?: string | undefined;
+  readonly memberId?: string | null | undefined;
 };
 
 /** What a planned stop of etcd needs from a host that has a backup store (S29, S30). */

@@ -1,7 +1,12 @@
+import { historyOf } from '../../../machines/backup/graph/histories.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import { damagedMembers } from '../../../machines/backup/verdict-records.ts';
 import type { Member } from '../../../machines/facts.ts';
 import type { Clock } from '../../base/clock/clock.ts';
 import { e2dVersion } from '../../base/config/e2d-version.ts';
+import { listLatestChangeLogs } from '../backup/change-log/segments/list-change-logs.ts';
+import { readHistoryEnd } from '../backup/digests/stored-end.ts';
+import { DamagedMemberError } from '../backup/disputes/damaged-member-error.ts';
 import type { OpenSnapshots } from '../backup/open-snapshots.ts';
 import type { SaveEnvironment } from '../backup/snapshots/save-snapshot.ts';
 import type { SnapshotSource } from '../backup/snapshots/snapshot-source.ts';
@@ -62,10 +67,32 @@ export async function saveStoppedDatabase(
     // Compare only with this snapshot. A later one from another member does not mean a rollback.
     past: { newest, isInDoubt: false, changes: { upTo: 0, differ } },
     run: base.run,
+    ...(await storedPast(base, snapshots, signal)),
     signal,
     wallTime: () => clock.wallTime(),
     ...environment,
   });
+}
+
+/** S38: a stopped member is judged like any other, but no other member can be asked. */
+async function storedPast(
+  base: SnapshotBase,
+  { catalogue, keys }: OpenSnapshots,
+  signal: AbortSignal,
+) {
+  if (!('record' in base)) return {};
+  const listing = await catalogue.list({ signal });
+  const { entries, verdicts = [] } = listing;
+  const damaged = damagedMembers(verdicts, base.record.clusterId, base.record.members);
+  const own = damaged.find(({ id }) => id === base.memberId);
+  if (own !== undefined) throw new DamagedMemberError(own.clientUrls.join());
+  const source = { objects: catalogue.store.objects, keys, signal };
+  const history = historyOf(base, entries).snapshots.map(({ record }) => record);
+  const logs = await listLatestChangeLogs(source.objects, history, { signal });
+  // One unreadable object must not prevent the last snapshot.
+  const storedEnd = await readHistoryEnd(history, logs, source).catch(() => null);
+  const judgedBy = { ...source, entries, history, isRevertRuledOut: !base.isUndone };
+  return { listing, storedEnd, judgedBy };
 }
 
 function sourceOf(database: StoppedDatabase, newest: Previous): SnapshotSource {

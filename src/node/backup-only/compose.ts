@@ -7,6 +7,7 @@ import type { BackupHost } from '../../cluster/backup/backup-host.ts';
 import { StoreManager } from '../../cluster/backup/manager.ts';
 import { revisionOf } from '../../cluster/backup/store-watch.ts';
 import { BackupSource, type SourceDeps } from '../../cluster/backup-only/backup-source.ts';
+import { usableMemberUrls } from '../../cluster/backup-only/member-urls.ts';
 import { snapshotSettingsOf } from '../node-settings.ts';
 
 interface BackupTarget {
@@ -29,6 +30,11 @@ export function composeBackupOnly(
     config: { ...snapshots, retention: { ...snapshots.retention, prunesAncestors: true } },
     lineage: async () => source.current?.lineage ?? null,
     revision: async () => source.current && revisionOf(source.current.endpoint),
+    otherMembers: {
+      urlsOf: (members) => [...usableMemberUrls(members, urls), ...urls],
+      dial: deps.dial,
+      release: (endpoint) => endpoint.close(),
+    },
     runOf: (endpoint) => (endpoint === source.current?.endpoint ? source.current.run : null),
     onProblem: throttledLogger((message) => log.warn({ rule: 'S19' }, message), clock),
     onOtherCluster: (warning) => log.warn({ rule: 'S33' }, `An operator is needed: ${warning}.`),

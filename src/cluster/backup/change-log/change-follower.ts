@@ -184,6 +184,8 @@ export class ChangeFollower {
     this.#isWatching = true;
     try {
       for await (const response of responses) {
+        if (verifying === undefined && response.revision < this.end.point.revision)
+          await this.#deps.verifier.confirmLowerRevision(signal);
         if (verifying === undefined) this.#onWatchStarted(response);
         verifying ??= this.#verify(upTo, signal).catch(abort);
         await this.#serialize(() => this.#handleResponse(response, signal, abort));

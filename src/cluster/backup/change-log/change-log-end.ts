@@ -25,7 +25,7 @@ export function missingSegmentError(revision: number): ChangeLogEndedError {
 /** etcd's history differs from the stored one: the cluster was rolled back. */
 export class ChangeLogDivergedError extends ChangeLogEndedError {}
 
-/** Another node has started a change log after a newer snapshot. */
+/** Another node has started a newer change log, or another member must supply this one (S38). */
 export class ChangeLogSupersededError extends ChangeLogEndedError {}
 
 /** Returns why the change log cannot be continued, or null if the error may be temporary. */

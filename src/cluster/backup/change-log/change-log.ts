@@ -18,7 +18,7 @@ import type { ChangeSpool } from './change-spool.ts';
 import { CoverageWatch } from './coverage-watch.ts';
 import type { LogSource } from './log-source.ts';
 import { findLogStart, type LogStart } from './log-start.ts';
-import { LogVerifier } from './log-verifier.ts';
+import { LogVerifier, type VerifierDeps } from './log-verifier.ts';
 import type { RecordQueue } from './record-queue.ts';
 import { watchChangeLog } from './watch-change-log.ts';
 
@@ -29,7 +29,7 @@ const briefOutageMs = 30_000;
 const maxStartMs = 60_000;
 const lastComparisonMs = 20_000;
 
-export interface ChangeLogDeps {
+export interface ChangeLogDeps extends Pick<VerifierDeps, 'arbiter'> {
   readonly snapshotId: string;
   readonly endpoint: LogSource;
   /** Set while the snapshot is not in the backup store yet. */

@@ -31,7 +31,7 @@ const defaultDelayMs = 5_000;
 const backfillTimeoutMs = 300_000;
 const backfillRetryMs = 5_000;
 
-interface ContinuousBackupDeps {
+interface ContinuousBackupDeps extends Pick<ChangeLogDeps, 'arbiter'> {
   readonly clock: Clock;
   readonly files: SegmentFiles;
   readonly reader: DigestReader;
@@ -343,6 +343,7 @@ export class ContinuousBackup {
       open,
       reader,
       onProblem,
+      arbiter: this.#deps.arbiter,
       spool: this.#spool,
       records: this.#records,
       delayMs: config.backupDelayMs ?? defaultDelayMs,

@@ -9,7 +9,12 @@ import { KeyChanges } from '../digests/key-digests.ts';
 import { sealProof } from '../digests/sealed-proof.ts';
 import type { StoredEnd } from '../digests/stored-end.ts';
 import { maxRecordDigests } from '../digests/stored-proofs.ts';
-import { ChangeLogDivergedError, ChangeLogEndedError } from './change-log-end.ts';
+import { DamagedMemberError } from '../disputes/damaged-member-error.ts';
+import {
+  ChangeLogDivergedError,
+  ChangeLogEndedError,
+  ChangeLogSupersededError,
+} from './change-log-end.ts';
 import type { LogStart } from './log-start.ts';
 import type { RecordQueue } from './record-queue.ts';
 import { coverageRecordKey } from './segments/change-log-layout.ts';
@@ -42,6 +47,7 @@ export class LogVerifier {
   #end: StoredEnd;
   #run: EtcdRun | null = null;
   #isConnected = false;
+  #isDamaged = false;
   /** Null until this connection has been compared. */
   #result: ComparisonResult | null = null;
   /** The end of the first segment that this etcd process supplied without a comparison. */
@@ -75,12 +81,13 @@ export class LogVerifier {
   }
 
   get hasDiverged(): boolean {
-    return this.#result?.verdict === 'different';
+    return this.#isDamaged || this.#result?.verdict === 'different';
   }
 
   /** Forgets what is known about the previous connection. */
   reset(): void {
     [this.#result, this.#isConnected] = [null, true];
+    this.#isDamaged = false;
     this.#arriving.clear();
   }
 
@@ -108,6 +115,7 @@ export class LogVerifier {
         const received = { after: this.#backlogAfter, changes: this.#backlog };
         return await compareWithEnd(end, { ...this.#deps, signal }, received);
       } catch (error) {
+        this.#endIfDamaged(error);
         // If etcd is gone, the watch fails during this pause, and reports that.
         await pause(retryMs, clock, signal);
         onProblem(`Cannot verify the backup against etcd yet, and will retry: ${textOf(error)}`);
@@ -116,6 +124,22 @@ export class LogVerifier {
         this.#backlog.clear();
       }
     }
+  }
+
+  /** S38: throws `ChangeLogEndedError` if only this member is behind the log. */
+  async confirmLowerRevision(signal: AbortSignal): Promise<void> {
+    const { arbiter, endpoint } = this.#deps;
+    await arbiter?.ask({ endpoint, end: this.#end, keys: null, signal }).catch((error: unknown) => {
+      this.#endIfDamaged(error);
+      throw error;
+    });
+  }
+
+  /** S38: the log stays intact, so that it can be continued from another member. */
+  #endIfDamaged(error: unknown): void {
+    if (!(error instanceof DamagedMemberError)) return;
+    this.#isDamaged = true;
+    throw new ChangeLogSupersededError('the data of its member is damaged');
   }
 
   /** Acts on the result of `compare`. Throws `ChangeLogEndedError` if the log must end. */
@@ -128,6 +152,9 @@ export class LogVerifier {
     }
     this.#result = result;
     if (result.verdict === 'different') {
+      // S38: the members that still run may continue this log.
+      if (this.#deps.endpoint.isStopped && this.isRevertRuledOut)
+        throw new ChangeLogEndedError("the stopped member's data contradicts the backup");
       this.recordRevert(this.#firstUnverified);
       throw new ChangeLogDivergedError("etcd's history differs from the one in the backup store");
     }

@@ -1,4 +1,8 @@
-import { digestAt, lastRevisionOfRange } from '../../../../machines/backup/digests.ts';
+import {
+  digestAt,
+  lastRevisionOfRange,
+  type VerifiedPoint,
+} from '../../../../machines/backup/digests.ts';
 import { snapshotsOf } from '../../../../machines/backup/graph/graph.ts';
 import { latestHistory } from '../../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
@@ -33,6 +37,16 @@ export interface Comparison extends Bounds {
   readonly endpoint: LogSource;
   readonly reader: DigestReader;
   readonly clock: Clock;
+  /** S38: it is told of each difference, and rejects if that is only one member's damage. */
+  readonly arbiter?: { ask(objection: Objection): Promise<unknown> } | undefined;
+}
+
+/** A member whose data does not continue the backup. */
+export interface Objection extends Bounds {
+  readonly endpoint: LogSource;
+  readonly end: StoredEnd;
+  /** Null if its revision is below the end of the backup. */
+  readonly keys: KeyDigests | null;
 }
 
 /** Compares etcd with the end of a stored lineage. */
@@ -72,7 +86,7 @@ export async function compareWithoutQuorum(
   return own === stored ? 'same' : 'different';
 }
 
-async function findDigest(
+export async function findDigest(
   newestFirst: readonly SnapshotRecord[],
   revision: number,
   source: SegmentSource,
@@ -87,12 +101,17 @@ async function findDigest(
   return log ? storedDigestAt(log, log, revision, source) : null;
 }
 
-async function readLineage({ catalogue, keys }: StoreView, lineage: string, signal: AbortSignal) {
+export async function readLineage(
+  { catalogue, keys }: StoreView,
+  lineage: string,
+  signal: AbortSignal,
+) {
   const source = { objects: catalogue.store.objects, keys, signal };
-  const snapshots = snapshotsOf((await catalogue.list({ signal })).entries, lineage);
+  const { entries } = await catalogue.list({ signal });
+  const snapshots = snapshotsOf(entries, lineage);
   const records = latestHistory(snapshots).map(({ record }) => record);
   const logs = await listLatestChangeLogs(source.objects, records, { signal });
-  return { end: await readHistoryEnd(records, logs, source), records, source };
+  return { end: await readHistoryEnd(records, logs, source), records, source, entries };
 }
 
 /**
@@ -111,7 +130,9 @@ export async function compareWithEnd(
   );
   const keys = await reader.read(endpoint, { from: end.verified.revision, upTo: last, signal });
   if (received) keys.apply(received.changes);
-  return { verdict: await judge(end, keys, comparison), keys };
+  const verdict = await judge(end, keys, comparison);
+  if (verdict === 'different') await comparison.arbiter?.ask({ endpoint, end, keys, signal });
+  return { verdict, keys };
 }
 
 /** Tells whether the digests alone show that etcd has another history. */
@@ -121,7 +142,7 @@ export function contradicts(keys: KeyDigests, end: StoredEnd): boolean {
   );
 }
 
-function digestsIn({ verified, ahead }: StoredEnd) {
+export function digestsIn({ verified, ahead }: StoredEnd): Omit<VerifiedPoint, 'hash'>[] {
   if (ahead === undefined) return [verified];
   const revision = lastRevisionOfRange(ahead);
   return [verified, { revision, digest: digestAt(ahead, revision) }];

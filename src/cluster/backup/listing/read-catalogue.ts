@@ -18,6 +18,11 @@ import type {
   SnapshotRecord,
 } from '../../../../machines/backup/snapshot-record.ts';
 import { mayBeNewer } from '../../../../machines/backup/stored-lineage.ts';
+import {
+  type MemberVerdict,
+  parseMemberVerdictKey,
+  withSettlement,
+} from '../../../../machines/backup/verdict-records.ts';
 import type {
   Bounds,
   OpenStore,
@@ -67,6 +72,8 @@ export interface Listing {
   readonly unfinished: readonly UnfinishedUpload[];
   /** Absent if there are none. */
   readonly alive?: readonly AliveRecord[];
+  /** Absent if no member was ever found damaged. */
+  readonly verdicts?: readonly MemberVerdict[];
   /** The restore tests that have started and may still be running. Absent if there are none. */
   readonly testMarkers?: readonly TestMarker[];
   /** Absent if there are none. */
@@ -186,7 +193,9 @@ export class Catalogue {
       (directory, workerSignal) => this.#readDirectory(directory, { signal: workerSignal }),
       { atMost: READ_CONCURRENCY, signal },
     );
-    const entries = readings.flatMap(({ entry }) => (entry === null ? [] : [entry]));
+    const entries = readings.flatMap(({ entry }) =>
+      entry ? [withSettlement(entry, objects)] : [],
+    );
     if (single !== null) {
       const { name: id, sizeBytes: storedBytes, modifiedAt } = single;
       const takenAt = utcSeconds(Date.parse(modifiedAt));
@@ -194,6 +203,7 @@ export class Catalogue {
     }
     const alive = objects.flatMap(({ key }) => parseAliveRecordKey(key) ?? []);
     const retiredKeys = objects.flatMap(({ key }) => parseRetiredKeyName(key) ?? []);
+    const verdicts = objects.flatMap(({ key }) => parseMemberVerdictKey(key) ?? []);
     const testMarkers = objects.flatMap(({ key }) => parseTestMarkerKey(key) ?? []);
     const ordered = withAliveRecords(sortSnapshots(entries), alive, (lineage) =>
       listedShutdown(objects, lineage),
@@ -209,6 +219,7 @@ export class Catalogue {
     this.lastListing = {
       mark,
       ...(alive.length > 0 && { alive }),
+      ...(verdicts.length > 0 && { verdicts }),
       ...(retiredKeys.length > 0 && { retiredKeys }),
       ...(testMarkers.length > 0 && { testMarkers }),
       ...(hidden.warnings.length > 0 && { warnings: hidden.warnings }),

@@ -62,6 +62,14 @@ export const snapshotRecordSchema = z.object({
   raftTerm: count,
   raftIndex: count,
   ordinal: count.default(0),
+  contradiction: z
+    .object({
+      snapshotId: z.string().regex(/^[\w:-]+$/),
+      hasMajority: z.boolean(),
+      isRevert: z.boolean(),
+      isDisputed: z.boolean(),
+    })
+    .exactOptional(),
   members: z.array(memberSchema),
   requiredSize: z.int().positive(),
   /** A fingerprint of etcd's users and roles. */

@@ -161,12 +161,14 @@ async function uploadAll(
   const uploadMarker: UploadMarker = { lineage, begunAt: utcSeconds(takenAtMs) };
   await upload.create(uploadMarkerKey(id), jsonBody(uploadMarker), bounds);
   const { packed, revisionAtMost } = await uploadData(upload, id, context);
-  const { proof, isOtherHistory } = await context.scanning.finish();
+  const position = { ...status, raftIndex: status.raftAppliedIndex };
+  const { proof, isOtherHistory, contradiction } = await context.scanning.finish(position);
   const past = { ...options.past, ...(isOtherHistory && { changes: { upTo: 0, differ: true } }) };
   const { external } = options.describe;
   const record = {
     ...recordOf(facts, packed, { ...options, past }),
     ...(isOtherHistory && external && { external: withoutSeries(external) }),
+    ...(contradiction && { contradiction }),
     digests: sealProof(proof, id, options.key),
     ...(revisionAtMost > status.revision && { revisionAtMost }),
   };

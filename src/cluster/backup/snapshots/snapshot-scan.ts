@@ -1,9 +1,12 @@
 import type { Proof } from '../../../../machines/backup/digests.ts';
+import type { LogPosition } from '../../../../machines/backup/snapshot-order.ts';
+import type { Contradiction } from '../../../../machines/backup/snapshot-record.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import { contradicts } from '../digests/compare-history.ts';
 import type { KeyDigests } from '../digests/key-digests.ts';
 import { type DatabaseScan, databaseScanIn, type ScanDatabase } from '../digests/scan-database.ts';
 import type { StoredEnd } from '../digests/stored-end.ts';
+import { judgeSnapshot, type SnapshotCase } from '../disputes/snapshot-judge.ts';
 
 /** Keeps a snapshot's record far below its size limit. */
 const maxRecordedDigests = 20_000;
@@ -14,8 +17,15 @@ export interface ScanOptions {
   readonly run?: string | undefined;
   /** Where the lineage's backup ends. A snapshot that contradicts it starts a new history. */
   readonly storedEnd?: StoredEnd | null;
+  readonly judgedBy?: SnapshotCase;
   readonly onScanned?: (keys: KeyDigests, readFrom: number) => void;
   readonly onScanFailed?: (problem: unknown) => void;
+}
+
+interface ScanResult {
+  readonly proof: Proof;
+  readonly isOtherHistory: boolean;
+  readonly contradiction: Contradiction | undefined;
 }
 
 /**
@@ -33,7 +43,9 @@ export class SnapshotScan {
     const { scan = databaseScanIn(), storedEnd } = options;
     this.#revision = revision;
     this.#options = { ...options, signal };
-    this.#from = Math.min(revision, storedEnd?.verified.revision ?? revision);
+    // S38: only the earlier revisions can tell a revert from damage.
+    const mayBeReverted = storedEnd && options.judgedBy?.isRevertRuledOut === false;
+    this.#from = mayBeReverted ? 1 : Math.min(revision, storedEnd?.verified.revision ?? revision);
     this.#scan = scan({ from: this.#from, signal });
   }
 
@@ -44,14 +56,21 @@ export class SnapshotScan {
     }
   }
 
-  async finish(): Promise<{ readonly proof: Proof; readonly isOtherHistory: boolean }> {
-    const { run, storedEnd, onScanned } = this.#options;
+  async finish(position: LogPosition): Promise<ScanResult> {
+    const { run, storedEnd, judgedBy, onScanned } = this.#options;
     const keys = await this.#attempt(() => this.#scan.finish());
     const first = Math.max(this.#revision, (keys?.revision ?? 0) - maxRecordedDigests);
     const range = keys?.range(first, keys.revision) ?? { first, digests: '' };
-    const isOtherHistory = keys && storedEnd ? contradicts(keys, storedEnd) : false;
+    const scanned = keys && storedEnd && { keys, position, end: storedEnd };
+    const contradiction = scanned && judgedBy ? await judgeSnapshot(scanned, judgedBy) : undefined;
+    const differs = keys && storedEnd ? contradicts(keys, storedEnd) : false;
+    const isOtherHistory = differs || contradiction !== undefined;
     if (keys !== null) onScanned?.(keys, this.#from);
-    return { proof: { ...range, ...(run !== undefined && { run }) }, isOtherHistory };
+    return {
+      proof: { ...range, ...(run !== undefined && { run }) },
+      isOtherHistory,
+      contradiction,
+    };
   }
 
   discard(): Promise<void> {

@@ -15,6 +15,7 @@ import { findLogToContinue } from '../change-log/find-log-to-continue.ts';
 import type { HistoryVerdict } from '../digests/compare-history.ts';
 import type { DigestReader } from '../digests/digest-reader.ts';
 import type { KeyDigests } from '../digests/key-digests.ts';
+import type { Arbiter } from '../disputes/arbiter.ts';
 import { refuseDroppedEncryption } from '../encryption-guard.ts';
 import type { SnapshotRequest } from '../host.ts';
 import { PreSnapshotLister } from '../listing/pre-snapshot-lister.ts';
@@ -35,6 +36,7 @@ interface TakerDeps extends Pick<TakeRequest, 'environment'>, Pick<BackupHost, '
   readonly memory: StoreMemory;
   readonly changes: ContinuousBackup;
   readonly reader: DigestReader;
+  readonly arbiter: Arbiter;
   readonly progress: SnapshotProgress;
   readonly compare: (request: SnapshotRequest, signal: AbortSignal) => Promise<HistoryVerdict>;
   readonly onTaken: (record: SnapshotRecord) => Promise<void>;
@@ -100,6 +102,7 @@ export class SnapshotTaker {
     if (snapshots.encryptionKey === null)
       void this.#deps.warnOfSecrets?.(request.endpoint, { warn: this.#deps.onProblem, signal });
     if (listing.mark === null) await this.#deps.memory.markStore(signal);
+    await this.#deps.arbiter.refuseDamaged(request.endpoint, signal);
     const lineageSnapshots = snapshotsOf(listing.entries, request.lineage);
     const lineageState = storedLineageState(listing, request.lineage);
     const bounds = { signal, isPatient: true };
@@ -136,6 +139,7 @@ export class SnapshotTaker {
           takeAndUploadSnapshot(snapshots, {
             ...taking,
             ...extra,
+            arbiter: this.#deps.arbiter,
             environment,
             onProgress: (progress) => {
               logProgress(progress);

@@ -1,4 +1,5 @@
 import { latestHistoryOf } from '../../../../machines/backup/graph/graph.ts';
+import { openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
 import { lineageBefore, originOf } from '../../../../machines/backup/graph/series.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import {
@@ -13,9 +14,12 @@ import { e2dVersion } from '../../../base/config/e2d-version.ts';
 import { E2dError, textOf } from '../../../base/errors/e2d-error.ts';
 import type { StartedSnapshot } from '../change-log/log-start.ts';
 import { lastRevisionIn, listLatestChangeLogs } from '../change-log/segments/list-change-logs.ts';
-import type { EtcdRun } from '../digests/etcd-run.ts';
+import { continuesRun, type EtcdRun } from '../digests/etcd-run.ts';
 import type { KeyDigests } from '../digests/key-digests.ts';
 import { readHistoryEnd, type StoredEnd } from '../digests/stored-end.ts';
+import type { Arbiter } from '../disputes/arbiter.ts';
+import { disputeWarning } from '../disputes/dispute-status.ts';
+import { settleDispute } from '../disputes/verdict-store.ts';
 import type { SnapshotRequest } from '../host.ts';
 import type { Listing } from '../listing/read-catalogue.ts';
 import type { OpenSnapshots } from '../open-snapshots.ts';
@@ -34,6 +38,9 @@ export interface TakeRequest
   readonly environment?: SaveEnvironment | undefined;
   /** The etcd process behind the endpoint, if it is known. */
   readonly run?: EtcdRun | null;
+  /** S38: the node of this etcd process has found that it continues the backup. */
+  readonly isRevertRuledOut?: boolean;
+  readonly arbiter?: Arbiter;
   /** A listing of the backup store, made before etcd is queried. */
   readonly seen: Pick<Listing, 'entries' | 'unknown'>;
   /** The snapshot whose change log is known to differ from etcd's history, if there is one. */
@@ -55,7 +62,7 @@ export async function takeAndUploadSnapshot(
 ): Promise<SnapshotRecord> {
   const { config, encryptionKey } = snapshots;
   const { endpoint, lineage, clock, signal, onProblem, seen, external } = request;
-  const compared = { ...request, lineage: lineageBefore(seen.entries, lineage, external?.series) };
+  const compared = { ...request, lineage: lineageBefore(seen.entries, lineage, external) };
   const { storedEnd, ...changes } = await lastStoredChanges(snapshots, compared);
   const past = { ...storedLineageState(seen, lineage), ...changes };
   const cluster = await checkedClusterRecord(request);
@@ -86,6 +93,16 @@ export async function takeAndUploadSnapshot(
         past.newest === null && cluster.parent !== undefined ? 'after-restore' : request.trigger,
     },
     past,
+    judgedBy: {
+      objects,
+      signal,
+      keys: snapshots.keys,
+      entries: seen.entries,
+      history: latestHistoryOf(seen.entries, compared.lineage).map((entry) => entry.record),
+      isRevertRuledOut:
+        request.isRevertRuledOut ?? continuesRun(request.run ?? null, storedEnd?.run),
+      member: request.arbiter && { endpoint, arbiter: request.arbiter },
+    },
     storedEnd,
     run: request.run?.id,
     onStarted: ({ id: snapshotId, revision, takenAtMs }) =>
@@ -113,7 +130,13 @@ export async function takeAndUploadSnapshot(
     ...(request.onProgress === undefined ? {} : { onProgress: request.onProgress }),
   });
   const isNewHistory = past.newest?.record.ordinal === record.ordinal - 1;
-  if (isNewHistory || wasRolledBack(past, record)) onProblem(rollbackMessage(past, record));
+  const { contradiction } = record;
+  if (contradiction?.isDisputed) onProblem(disputeWarning(record.id, contradiction));
+  else if (contradiction) {
+    onProblem(`Most members contradict the backup, so ${record.id} starts a new history (S38).`);
+    const dispute = openDispute(seen.entries, compared.lineage);
+    if (dispute) await settleDispute(objects, dispute, { signal });
+  } else if (isNewHistory || wasRolledBack(past, record)) onProblem(rollbackMessage(past, record));
   return record;
 }
 

@@ -3,6 +3,7 @@ import type { RestoreTestRecord } from '../../../../machines/backup/snapshot-rec
 import type { EndpointPool } from '../../../adapters/etcd/client/endpoint-pool.ts';
 import type { BackupHost } from '../../../cluster/backup/backup-host.ts';
 import type { LocalRuns } from '../../../cluster/backup/digests/local-runs.ts';
+import { pooledMembers } from '../../../cluster/backup/disputes/other-members.ts';
 import { findEntry } from '../../../cluster/backup/listing/find.ts';
 import { dataKey } from '../../../cluster/backup/listing/layout.ts';
 import { Catalogue } from '../../../cluster/backup/listing/read-catalogue.ts';
@@ -34,6 +35,7 @@ export function storeManagerOf(
     ...(machine.image && { etcdVersion: async () => imageVersions.minor }),
     config: config.snapshots,
     ...(runs && { runOf: runs.runOf }),
+    otherMembers: pooledMembers(endpoints),
     lineage: async () => machine.identity?.lineage ?? null,
     revision: () => revisionOf(endpoints.at(config.urls.clientAdvertise)),
     // A simulated node has no log.

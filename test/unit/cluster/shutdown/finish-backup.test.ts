@@ -53,7 +53,12 @@ function stopped({ revision = 95, memberIds = ['m1', 'm2', 'm3'], ...given }: Gi
       return verdict;
     }),
   };
-  const host = { shutdown, snapshots, runs: { hadQuorum, runOf: () => null } };
+  const host = {
+    shutdown,
+    readIdentity: async () => null,
+    snapshots,
+    runs: { hadQuorum, runOf: () => null },
+  };
   const resources = { host, etcd, clock };
   async function run(effect: typeof finishBackup | typeof recordShutdown = finishBackup) {
     const request = { lineage: 'oak', endpoints: [] };

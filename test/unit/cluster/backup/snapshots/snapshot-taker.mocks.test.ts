@@ -24,6 +24,7 @@ async function startSnapshot(list: () => unknown = async () => ({ entries: [], u
     clock: systemClock,
     open: async () => ({ catalogue: { list } }),
     changes: {},
+    arbiter: { refuseDamaged: async () => undefined },
     reader: { runOf: () => null },
     progress: new SnapshotProgress(systemClock),
   } as never);

@@ -1,0 +1,82 @@
+/** S38: decides what it means if a member's data contradicts the backup. */
+
+import type { MemberId } from '../facts.ts';
+import { quorumOf } from '../quorum.ts';
+import type { Contradiction } from './snapshot-record.ts';
+
+/** What one member has where the backup ends. */
+export interface Vote {
+  readonly memberId: MemberId;
+  readonly agrees: boolean;
+  /** Null if the member does not have that revision. */
+  readonly digest: string | null;
+}
+
+/** S1: a member that could not be compared has no vote. */
+export interface Poll {
+  readonly voters: number;
+  readonly votes: readonly Vote[];
+}
+
+/** A single member cannot confirm its own data. */
+export function isMajority({ length }: readonly unknown[], voters: number): boolean {
+  return length >= Math.max(2, quorumOf(voters));
+}
+
+export function membersThatAgree({ votes }: Poll): readonly MemberId[] {
+  return votes.filter(({ agrees }) => agrees).map(({ memberId }) => memberId);
+}
+
+export function majorityContradicts({ votes, voters }: Poll): boolean {
+  const against = votes.filter(({ agrees }) => !agrees);
+  return isMajority(against, voters);
+}
+
+/**
+ * Returns the members that both the backup and a majority contradict. If only one member has ever
+ * vouched for the backup, agreeing with it does not count.
+ */
+export function damagedIn(poll: Poll, open: Contradiction | undefined): readonly MemberId[] {
+  const { votes, voters } = poll;
+  const against = votes.filter(({ agrees }) => !agrees);
+  if (isMajority(membersThatAgree(poll), voters)) return against.map(({ memberId }) => memberId);
+  // A member without a digest may have reached the revision since it was asked.
+  const compared = against.filter(({ digest }) => digest !== null);
+  const alike = (vote: Vote) => compared.filter(({ digest }) => digest === vote.digest);
+  const majority = compared.map(alike).find((group) => isMajority(group, voters));
+  if (majority === undefined) return [];
+  const outvoted = compared.filter((vote) => !majority.includes(vote)).map((vote) => vote.memberId);
+  return open?.hasMajority === false ? [...outvoted, ...membersThatAgree(poll)] : outvoted;
+}
+
+export interface RevertEvidence {
+  /** The member was seen at a lower position than the backup. */
+  readonly isBehind: boolean;
+  /** The cluster has kept running since it last agreed with the backup. */
+  readonly isRevertRuledOut: boolean;
+  readonly hasOtherChanges: boolean;
+}
+
+/** Judges the new history that a member starts, unless it is damaged. `open` is the last dispute. */
+export function judgeNewHistory(
+  poll: Poll,
+  { isBehind, isRevertRuledOut, hasOtherChanges }: RevertEvidence,
+  open: Contradiction | undefined,
+): Omit<Contradiction, 'snapshotId'> {
+  const hasMajority = majorityContradicts(poll);
+  const damaged = damagedIn(poll, open);
+  const isDefended = membersThatAgree(poll).some((id) => !damaged.includes(id));
+  const suggestsRevert = hasMajority && !isDefended ? open === undefined : hasOtherChanges;
+  const isRevert = isBehind || (suggestsRevert && !isRevertRuledOut);
+  return { hasMajority, isRevert, isDisputed: isDefended || !(hasMajority || isRevert) };
+}
+
+/**
+ * Tells whether all members now confirm a disputed history. Members that joined since it began have
+ * only a copy of it, so they do not make a majority.
+ */
+export function confirmsHistory(poll: Poll, votersThen: readonly MemberId[]): boolean {
+  const agreeing = membersThatAgree(poll);
+  const independent = agreeing.filter((id) => votersThen.includes(id));
+  return agreeing.length === poll.voters && isMajority(independent, votersThen.length);
+}

@@ -1,0 +1,50 @@
+import type { SnapshotEntry } from '../snapshot-entry.ts';
+import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
+import type { Contradiction } from '../snapshot-record.ts';
+import { externalLineages, snapshotsOf } from './graph.ts';
+import { historyOf } from './histories.ts';
+
+/** S38: two histories of one cluster, either of which may be the damaged one. */
+export interface Dispute extends Contradiction {
+  /** The first snapshot of the disputed history. */
+  readonly since: E2dEntry;
+  /** The last snapshot of the history that it contradicts. Undefined if that is not listed. */
+  readonly before: E2dEntry | undefined;
+}
+
+/** Returns a lineage's snapshots, newest first. For `e2d backup`, those of its whole cluster. */
+export function snapshotsOfCluster(
+  entries: readonly SnapshotEntry[],
+  lineage: string,
+): readonly E2dEntry[] {
+  const own = snapshotsOf(entries, lineage);
+  const origin = own[0]?.record.external;
+  if (origin === undefined) return own;
+  return externalLineages(entries)
+    .filter(({ clusterId }) => clusterId === origin.clusterId)
+    .flatMap(({ snapshots }) => snapshots);
+}
+
+function isOpen(entry: SnapshotEntry): boolean {
+  return isE2dEntry(entry) && entry.record.contradiction?.isDisputed === true && !entry.isSettled;
+}
+
+export function openDispute(
+  entries: readonly SnapshotEntry[],
+  lineage: string,
+): Dispute | undefined {
+  if (!entries.some(isOpen)) return undefined;
+  const snapshots = snapshotsOfCluster(entries, lineage);
+  const since = snapshots.find(isOpen);
+  const contradiction = since?.record.contradiction;
+  if (since === undefined || contradiction === undefined) return undefined;
+  const before = snapshots.find(({ id }) => id === contradiction.snapshotId);
+  return { ...contradiction, since, before };
+}
+
+/** S38: returns the snapshots that retention keeps for a dispute, each with the reason. */
+export function heldForDispute(entries: readonly SnapshotEntry[], lineage: string) {
+  const { since, before } = openDispute(entries, lineage) ?? {};
+  const held = [...(since ? [since] : []), ...(before ? historyOf(before, entries).snapshots : [])];
+  return held.map(({ id }) => [id, 'Kept while the backup is disputed (S38).'] as const);
+}

@@ -1,0 +1,40 @@
+import { openDispute } from '../graph/open-dispute.ts';
+import { restorePointName } from '../snapshot-id.ts';
+import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
+import { refusePoint } from './refusals.ts';
+import type { Outcome, Refusal, RestorePlan, RestorePoint, StoreContents } from './types.ts';
+
+/** S38: `latest` asks an operator while nobody knows which of two histories is the damaged one. */
+export function unlessDisputed(
+  latest: Outcome,
+  { entries }: StoreContents,
+  planEnd: (from: E2dEntry) => Outcome,
+): Outcome {
+  if (latest.kind === 'unread') return latest;
+  const current = pointsOf(latest);
+  const dispute = current[0] && openDispute(entries, current[0].entry.record.lineage);
+  if (dispute === undefined) return latest;
+  const end = dispute.before && planEnd(dispute.before);
+  if (end?.kind === 'unread') return end;
+  const earlier = end ? pointsOf(end) : [];
+  const why = [
+    `the backup is disputed (S38). At ${dispute.since.takenAt}, etcd's data contradicted it, and either side may be damaged.`,
+    ...earlier.map((point) => `${nameOf(point)} is the backup from before, without later writes.`),
+    ...current.map((point) => `${nameOf(point)} has etcd's data since then.`),
+  ].join(' ');
+  const points = dispute.hasMajority ? [...current, ...earlier] : [...earlier, ...current];
+  return refusePoint('forked', { point: 'the latest revision', why }, points);
+}
+
+function pointsOf(outcome: RestorePlan | Refusal): readonly RestorePoint[] {
+  if (outcome.kind === 'refusal') return outcome.nearest;
+  const { entry, revision, branch } = outcome;
+  if (!isE2dEntry(entry) || revision === null) return [];
+  return [{ entry, revision, isForked: true, ...(branch && { branch }) }];
+}
+
+function nameOf({ entry, revision, branch }: RestorePoint): string {
+  return revision === entry.record.revision
+    ? entry.id
+    : restorePointName(entry.id, revision, branch);
+}

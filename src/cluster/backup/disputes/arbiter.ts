@@ -1,0 +1,141 @@
+import {
+  damagedIn,
+  majorityContradicts,
+  membersThatAgree,
+  type Poll,
+} from '../../../../machines/backup/disputes.ts';
+import type { Contradiction } from '../../../../machines/backup/snapshot-record.ts';
+import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
+import { untilAborted } from '../../../adapters/object-stores/retry.ts';
+import type { LogSource } from '../change-log/log-source.ts';
+import { contradicts, type Objection } from '../digests/compare-history.ts';
+import type { StoredEnd } from '../digests/stored-end.ts';
+import type { OpenSnapshots } from '../open-snapshots.ts';
+import { DamagedMemberError } from './damaged-member-error.ts';
+import { type OtherMembers, type Seat, seatOf, withOtherVoters } from './other-members.ts';
+import { MemberVerdicts } from './verdict-store.ts';
+import { collectVotes, revisionToCompare, type VoteDeps, verifiedPartOf } from './votes.ts';
+
+export interface ArbiterDeps extends VoteDeps {
+  readonly open: () => Promise<OpenSnapshots>;
+  /** Without it, no other member can be asked. */
+  readonly otherMembers?: OtherMembers | undefined;
+}
+
+interface Question extends Objection {
+  readonly endpoint: LogSource | EtcdEndpoint;
+  /** The dispute that the backup is already in. */
+  readonly open?: Contradiction | undefined;
+}
+
+export interface Hearing extends Poll {
+  /** The member had a lower revision than the backup. It may have passed it since. */
+  readonly wasBehind: boolean;
+}
+
+/** S38: asks the other members on behalf of the change log and of every snapshot. */
+export class Arbiter {
+  readonly verdicts: MemberVerdicts;
+  readonly #deps: ArbiterDeps;
+  /** The change log asks first. The snapshot that follows need not read each member again. */
+  #last: { readonly url: string; readonly hash: string; readonly hearing: Hearing } | null = null;
+  #asking: Promise<unknown> = Promise.resolve();
+
+  constructor(deps: ArbiterDeps) {
+    this.#deps = deps;
+    this.verdicts = new MemberVerdicts(deps.open);
+  }
+
+  /** Returns the answers about this member and this end of the backup, if there are any. */
+  heard({ url }: EtcdEndpoint, { verified }: StoredEnd): Hearing | null {
+    const last = this.#last;
+    return last?.url === url && last.hash === verified.hash ? last.hearing : null;
+  }
+
+  /** Throws `DamagedMemberError` if the member must not start a new history. */
+  ask(objection: Question): Promise<Hearing> {
+    const asking = this.#asking.then(() => this.#ask(objection));
+    this.#asking = asking.catch(() => undefined);
+    return untilAborted(asking, objection.signal);
+  }
+
+  /** Runs `work` with this member or, if it is or turns out to be damaged, with another one. */
+  async withIntactMember<T>(
+    endpoint: EtcdEndpoint,
+    signal: AbortSignal,
+    work: (intact: EtcdEndpoint) => Promise<T>,
+  ): Promise<T> {
+    const attempt = async (member: EtcdEndpoint) => {
+      try {
+        await this.refuseDamaged(member, signal);
+        return { result: await work(member) };
+      } catch (error) {
+        if (error instanceof DamagedMemberError) return null;
+        throw error;
+      }
+    };
+    const own = await attempt(endpoint);
+    if (own !== null) return own.result;
+    const seat = { ...(await seatOf(endpoint, signal)), signal };
+    return withOtherVoters(this.#deps.otherMembers, seat, async (reached) => {
+      for (const member of reached.filter(({ hasQuorum }) => hasQuorum)) {
+        const done = await attempt(member.endpoint);
+        if (done !== null) return done.result;
+      }
+      throw new DamagedMemberError(endpoint.url);
+    });
+  }
+
+  /** Throws `DamagedMemberError` for a member that is already known to be damaged. */
+  async refuseDamaged(endpoint: EtcdEndpoint, signal: AbortSignal): Promise<void> {
+    this.verdicts.note((await this.#deps.open()).catalogue.lastListing);
+    if (this.verdicts.damaged.length > 0 && this.isDamaged(await seatOf(endpoint, signal)))
+      throw new DamagedMemberError(endpoint.url);
+  }
+
+  isDamaged({ clusterId, memberId, voters }: Seat): boolean {
+    return this.verdicts.damagedAmong(clusterId, voters).some(({ id }) => id === memberId);
+  }
+
+  /** Tells whether the last answers showed that a member has kept a history that most have not. */
+  wasOutvoted({ memberId }: Pick<Seat, 'memberId'>): boolean {
+    const poll = this.#last?.hearing;
+    return poll ? majorityContradicts(poll) && membersThatAgree(poll).includes(memberId) : false;
+  }
+
+  async #ask(objection: Question): Promise<Hearing> {
+    const { endpoint, end, keys, open, signal } = objection;
+    const wasBehind = keys === null || keys.revision < end.point.revision;
+    if (!('memberList' in endpoint)) return { voters: 1, votes: [], wasBehind };
+    await this.refuseDamaged(endpoint, signal);
+    const seat = await seatOf(endpoint, signal);
+    const known = this.heard(endpoint, end);
+    const poll = known ?? (await this.#poll({ ...objection, endpoint }, seat));
+    const hearing = { ...poll, wasBehind: wasBehind || known?.wasBehind === true };
+    this.#last = { url: endpoint.url, hash: end.verified.hash, hearing };
+    const damaged = damagedIn(hearing, open);
+    await this.verdicts.record(damaged, { ...seat, isDamaged: true, signal });
+    if (!damaged.includes(seat.memberId)) return hearing;
+    this.#last = null;
+    throw new DamagedMemberError(endpoint.url);
+  }
+
+  #poll(objection: Objection & { readonly endpoint: EtcdEndpoint }, seat: Seat): Promise<Poll> {
+    const { endpoint, keys, signal } = objection;
+    const { memberId } = seat;
+    const hasOtherKeys = keys !== null && contradicts(keys, objection.end);
+    const end = hasOtherKeys ? verifiedPartOf(objection.end) : objection.end;
+    const own = { memberId, agrees: false, digest: keys?.at(revisionToCompare(end)) ?? null };
+    const [deps, voters] = [{ ...this.#deps, signal }, seat.voters.length];
+    return withOtherVoters(deps.otherMembers, { ...seat, signal }, async (reached) => {
+      const votes = await collectVotes(reached, end, deps);
+      if (own.digest === null && votes.some(({ agrees }) => agrees)) {
+        // After a revert of all members, clients may have repeated the same writes meanwhile.
+        await endpoint.linearizableRead({ signal, isPatient: true });
+        const [again] = await collectVotes([{ memberId, endpoint, hasQuorum: true }], end, deps);
+        if (again?.agrees) return { voters, votes: [own] };
+      }
+      return { voters, votes: [own, ...votes] };
+    });
+  }
+}

@@ -1,0 +1,84 @@
+import { openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
+import { isBackupOnly } from '../../../../machines/backup-only/decisions.ts';
+import type { NodeContext } from '../../../../machines/context.ts';
+import { memberName } from '../../../../machines/quorum.ts';
+import type { BackupHealthReport } from '../../../../machines/status-report.ts';
+import {
+  endOfHistory,
+  pointArgument,
+  quotedCommand,
+} from '../../../../machines/suggested-command.ts';
+import type { LogEvent } from '../../shared/log-events.ts';
+import type { Listing } from '../listing/read-catalogue.ts';
+import type { MemberVerdicts } from './verdict-store.ts';
+
+type DisputeReport = Pick<BackupHealthReport, 'damagedMembers' | 'isDisputed'>;
+
+/** S38: what each node reports, from its latest listing. */
+export class DisputeStatus {
+  warnings: readonly string[] = [];
+  readonly #verdicts: MemberVerdicts;
+  #listing: Listing | undefined;
+  #logged: readonly string[] = [];
+  #lineage: string | null = null;
+  #disputeWarning: string | null = null;
+
+  constructor(verdicts: MemberVerdicts) {
+    this.#verdicts = verdicts;
+  }
+
+  logEvents(context: NodeContext, listing: Listing | undefined): readonly LogEvent[] {
+    this.check(context, listing);
+    const added = this.warnings.filter((warning) => !this.#logged.includes(warning));
+    this.#logged = this.warnings;
+    return added.map((sentence) => ({
+      level: 'warn',
+      news: 'backup.contradicted',
+      rule: 'S38',
+      sentence,
+    }));
+  }
+
+  check(context: NodeContext, listing = this.#listing): DisputeReport {
+    const { lineage, clusterId } = context.identity;
+    if (listing !== this.#listing || lineage !== this.#lineage) {
+      [this.#listing, this.#lineage] = [listing, lineage];
+      this.#verdicts.note(listing);
+      const dispute = openDispute(listing?.entries ?? [], lineage ?? '');
+      this.#disputeWarning = dispute ? disputeWarning(dispute.since.id, dispute) : null;
+    }
+    // No replacement is advised during a dispute: that member may have the only intact data.
+    if (this.#disputeWarning !== null) {
+      this.warnings = [this.#disputeWarning];
+      return { isDisputed: true };
+    }
+    const members = context.observation?.members ?? [];
+    const names = this.#verdicts.damagedAmong(clusterId, members).map(memberName);
+    this.warnings = names.map((name) => damageWarning(name, !isBackupOnly(context)));
+    return names.length > 0 ? { damagedMembers: names } : {};
+  }
+}
+
+export function damageWarning(name: string, isManaged = true): string {
+  const remedy = isManaged
+    ? `Run ${quotedCommand('node', 'replace', name)} to have it rejoin with the majority's data`
+    : 'Remove that member from etcd, and add it again with an empty data directory';
+  return (
+    `the data of ${name} is damaged (rule S38): it differs from the majority of the members. ` +
+    `Reads from ${name} may return wrong data, and e2d takes no snapshots from it. ${remedy}`
+  );
+}
+
+export function disputeWarning(
+  sinceId: string,
+  { snapshotId, hasMajority }: { readonly snapshotId: string; readonly hasMajority: boolean },
+): string {
+  const cause = hasMajority
+    ? 'most members contradict the earlier backup, but another member agreed with it'
+    : "etcd's data contradicts the earlier backup, and no majority has confirmed either";
+  return (
+    `the backup is disputed (rule S38): ${cause}. Both are kept, and a restore asks which to ` +
+    `use. If etcd's data is correct, run ${quotedCommand('snapshot', 'accept', sinceId)}. ` +
+    `Otherwise restore ${pointArgument(endOfHistory(snapshotId))}, which lacks all later writes`
+  );
+}

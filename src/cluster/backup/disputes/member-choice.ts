@@ -1,0 +1,62 @@
+import { map, merge, type Observable, Subject } from 'rxjs';
+import { latestHistoryOf } from '../../../../machines/backup/graph/graph.ts';
+import { isOfUndoneHistory } from '../../../../machines/backup/graph/rollbacks.ts';
+import type { FollowedChanges, TakenSnapshot } from '../../../../machines/backup/snapshot-facts.ts';
+import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
+import type { LogSource } from '../change-log/log-source.ts';
+import type { SnapshotRequest } from '../host.ts';
+import type { Listing } from '../listing/read-catalogue.ts';
+import type { Arbiter } from './arbiter.ts';
+
+/** S30, S38: a writer whose own member is damaged keeps the backup going from another one. */
+export class MemberChoice {
+  /** The member that the chart last asked to back up. Null before that. */
+  own: EtcdEndpoint | null = null;
+  readonly #arbiter: Arbiter;
+  readonly #restarts = new Subject<void>();
+  #standIn: EtcdEndpoint | null = null;
+
+  constructor(arbiter: Arbiter) {
+    this.#arbiter = arbiter;
+  }
+
+  take(
+    request: SnapshotRequest,
+    signal: AbortSignal,
+    take: (request: SnapshotRequest) => Promise<TakenSnapshot>,
+  ): Promise<TakenSnapshot> {
+    if (request.trigger !== 'before-change') this.own = request.endpoint;
+    // S26: `e2d backup` reconnects instead, because its lineage depends on the connection.
+    if (request.external && request.trigger !== 'request') return take(request);
+    return this.#arbiter.withIntactMember(request.endpoint, signal, async (endpoint) => {
+      const taken = await take({ ...request, endpoint });
+      if (request.startsLog) this.#standIn = endpoint === request.endpoint ? null : endpoint;
+      return taken;
+    });
+  }
+
+  /** Returns the member from which the change log is read. */
+  sourceFor(own: LogSource): LogSource {
+    return own.isStopped ? own : (this.#standIn ?? own);
+  }
+
+  /** When a log counts as superseded, the chart looks it up again, which also chooses a member. */
+  follow(snapshotId: string, changes$: Observable<FollowedChanges>): Observable<FollowedChanges> {
+    const restart = { snapshotId, revision: 0, waits: false, isSuperseded: true } as const;
+    return merge(
+      changes$.pipe(map((changes) => (this.#standIn && changes.isBriefOutage ? restart : changes))),
+      this.#restarts.pipe(map(() => restart)),
+    );
+  }
+
+  restartLog(): void {
+    this.#restarts.next();
+  }
+}
+
+/** S38: tells whether a snapshot that starts no change log has ended the history of this one. */
+export function isLeftBehind(followedId: string | null, { entries }: Listing): boolean {
+  const followed = entries.find(({ id }) => id === followedId);
+  if (followed?.kind !== 'e2d' || !isOfUndoneHistory(followed, entries)) return false;
+  return latestHistoryOf(entries, followed.record.lineage).at(-1)?.record.trigger !== 'interval';
+}

@@ -1,0 +1,65 @@
+import {
+  damagedMembers,
+  latestVerdicts,
+  type MemberVerdict,
+  memberVerdictKey,
+  settledDisputeKey,
+} from '../../../../machines/backup/verdict-records.ts';
+import type { ClusterId, Member, MemberId } from '../../../../machines/facts.ts';
+import type { Bounds, ObjectStore } from '../../../adapters/object-stores/object-store.ts';
+import { jsonBody } from '../../../adapters/object-stores/source.ts';
+import { isAlreadyExistsError } from '../../../adapters/object-stores/store-error.ts';
+import type { Listing } from '../listing/read-catalogue.ts';
+import type { StoreView } from '../open-snapshots.ts';
+
+/** S38: the members that are known to be damaged. The backup store tells all other writers. */
+export class MemberVerdicts {
+  readonly #open: () => Promise<StoreView>;
+  #latest: readonly MemberVerdict[] = [];
+
+  constructor(open: () => Promise<StoreView>) {
+    this.#open = open;
+  }
+
+  /** Includes the members of other clusters, and those that have been removed. */
+  get damaged(): readonly MemberVerdict[] {
+    return this.#latest.filter(({ isDamaged }) => isDamaged);
+  }
+
+  damagedAmong(clusterId: ClusterId | null, members: readonly Member[]): readonly Member[] {
+    return damagedMembers(this.#latest, clusterId, members);
+  }
+
+  note({ verdicts }: Pick<Listing, 'verdicts'> = {}): void {
+    if (verdicts) this.#latest = latestVerdicts([...this.#latest, ...verdicts]);
+  }
+
+  async record(
+    memberIds: readonly MemberId[],
+    { clusterId, isDamaged, signal }: Pick<MemberVerdict, 'clusterId' | 'isDamaged'> & Bounds,
+  ): Promise<void> {
+    for (const memberId of memberIds) {
+      const last = this.#latest.find((v) => v.clusterId === clusterId && v.memberId === memberId);
+      if ((last?.isDamaged ?? false) === isDamaged) continue;
+      const verdict = { clusterId, memberId, isDamaged, number: (last?.number ?? 0) + 1 };
+      const { objects } = (await this.#open()).catalogue.store;
+      await createRecord(objects, memberVerdictKey(verdict), { signal });
+      this.note({ verdicts: [verdict] });
+    }
+  }
+}
+
+/** Ends a dispute in favor of the latest history. */
+export function settleDispute(
+  objects: ObjectStore,
+  { snapshotId }: { readonly snapshotId: string },
+  bounds: Bounds,
+): Promise<void> {
+  return createRecord(objects, settledDisputeKey(snapshotId), bounds);
+}
+
+async function createRecord(objects: ObjectStore, key: string, bounds: Bounds): Promise<void> {
+  await objects.create(key, jsonBody({}), bounds).catch((error: unknown) => {
+    if (!isAlreadyExistsError(error)) throw error;
+  });
+}

@@ -1,0 +1,161 @@
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import type { BackupHealthReport } from '../../../../machines/status-report.ts';
+import { callE2d } from '../../../support/call-e2d.ts';
+import { stableLeader, TestCluster } from '../../../support/cluster.ts';
+import { damageValue } from '../../../support/damage-value.ts';
+import { clientPairs, putKey } from '../../../support/keyspace.ts';
+import { fileTestStore } from '../../../support/shelf.ts';
+import { presumeLost } from '../../../support/snapshot-library.ts';
+import type { TestNode } from '../../../support/test-node.ts';
+import { waitUntil } from '../../../support/wait-until.ts';
+
+const [correct, wrong] = ['1000 euros', '9000 euros'];
+const flags = [
+  ...['--backup-delay', '1s', '--snapshot-interval', '2s', '--snapshot-verify-interval', 'off'],
+  ...['--health-check-timeout', '5m', ...presumeLost],
+];
+
+async function backedUpCluster(size: number) {
+  const { shelf } = fileTestStore();
+  const election = size > 1 ? [stableLeader] : [];
+  const cluster = new TestCluster({ size, flags: [...shelf.access, ...flags, ...election] });
+  onTestFinished(() => cluster.destroy());
+  await cluster.startHealthy();
+  const written: Record<string, string> = {};
+  const reportWith = (node: TestNode, isWanted: (health: BackupHealthReport) => unknown) =>
+    waitUntil(
+      async () => {
+        const report = await node.report();
+        return report.snapshots?.health && isWanted(report.snapshots.health) ? report : null;
+      },
+      {
+        what: `${node.name} reports ${isWanted}`,
+        withinMs: 60_000,
+        explain: () => cluster.explain(),
+      },
+    );
+  /** Returns once the writer calls the key backed up. */
+  const write = async (key: string, value = 'written') => {
+    const leader = await cluster.leader();
+    const revision = await putKey(leader.gateway, key, value);
+    written[key] = value;
+    return reportWith(leader, (health) => (health.verifiedRevision ?? 0) >= revision);
+  };
+  const loseAllDisks = async () => {
+    await Promise.all(cluster.nodes.map((node) => node.killBoth()));
+    await Promise.all(cluster.nodes.map((node) => node.loseDisk()));
+    cluster.start();
+  };
+  await write('first');
+  await write('balance', correct);
+  return { cluster, shelf, written, write, reportWith, loseAllDisks };
+}
+
+async function succeeds(node: TestNode, ...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await node.run(...args);
+  expect(code, stdout + stderr).toBe(0);
+  return stdout + stderr;
+}
+
+const keysOn = async (node: TestNode) => Object.fromEntries(await clientPairs(node.endpoint));
+
+test('S38: one damaged member of three never spoils the backup', async () => {
+  const { cluster, written, write, reportWith, loseAllDisks } = await backedUpCluster(3);
+  const expectNamed = async ({ name }: TestNode) => {
+    for (const node of cluster.nodes) {
+      const report = await reportWith(node, (health) => health.damagedMembers?.join() === name);
+      expect(report.verdicts?.backup?.state).toBe('unhealthy');
+      expect(report.warnings.join()).toContain(`e2d node replace ${name}`);
+      expect(report.warnings.join()).not.toContain('rolled back');
+    }
+  };
+  const leader = await cluster.leader();
+  const [follower, other] = cluster.nodes.filter((node) => node !== leader) as [TestNode, TestNode];
+
+  // An operator takes a snapshot on a damaged follower.
+  await damageValue(follower.dataDir, correct, wrong);
+  expect(await succeeds(follower, 'snapshot', 'save')).toContain(`${follower.name} is damaged`);
+  await write('after the snapshot');
+  await expectNamed(follower);
+
+  // Another backup store gets its first snapshot from that member.
+  const url = `file://${join(cluster.directory, 'second-store')}`;
+  await succeeds(follower, 'snapshot', 'save', '--to', url);
+  const warning = await succeeds(leader, 'snapshot', 'save', '--to', url);
+  expect(warning).toContain('most members contradict the earlier backup');
+  expect(warning).not.toContain('node replace');
+  const output = [
+    '--output',
+    join(cluster.directory, 'export.db'),
+    '--data-dir',
+    cluster.directory,
+  ];
+  const refused = await callE2d(
+    'snapshot',
+    'get',
+    'latest',
+    '--snapshot-backup-url',
+    url,
+    ...output,
+  );
+  expect(refused.err).toContain('the backup is disputed');
+
+  await succeeds(leader, 'node', 'replace', `${follower.name}`, '--yes', '--wait');
+  await cluster.isHealthy();
+  await reportWith(leader, (health) => !health.damagedMembers);
+  expect((await write('after the replacement')).warnings.join()).not.toMatch(/rolled back|S38/);
+
+  // A damaged member becomes the leader.
+  await damageValue(other.dataDir, correct, wrong);
+  await succeeds(leader, 'switchover', '--to', `${other.name}`);
+  await expectNamed(other);
+  await write('under the damaged leader');
+  await loseAllDisks();
+  await cluster.isHealthy();
+  for (const node of cluster.nodes) expect(await keysOn(node)).toEqual(written);
+
+  // With one member unreachable, there is no majority until it returns.
+  await write('after the restore');
+  const [damaged, unreachable] = [await cluster.leader(), await cluster.follower()];
+  await damageValue(damaged.dataDir, correct, wrong);
+  unreachable.freeze();
+  expect(await succeeds(damaged, 'snapshot', 'save')).toContain('the backup is disputed');
+  await reportWith(damaged, (health) => health.isDisputed);
+  await write('during the dispute');
+  unreachable.thaw();
+  await expectNamed(damaged);
+  await write('after the dispute');
+  await loseAllDisks();
+  await cluster.isHealthy();
+  expect(await keysOn(damaged)).toEqual(written);
+}, 600_000);
+
+test('S28, S38: damage on a single node starts a dispute, which an operator ends', async () => {
+  const { cluster, shelf, written, write, reportWith, loseAllDisks } = await backedUpCluster(1);
+  const node = cluster.node(0);
+  const loseDiskInDispute = async () => {
+    await damageValue(node.dataDir, correct, wrong);
+    await succeeds(node, 'snapshot', 'save');
+    await reportWith(node, (health) => health.isDisputed);
+    const { warnings, verdicts } = await write('during the dispute');
+    expect(verdicts?.backup?.state).toBe('unhealthy');
+    const logged = node.log.length;
+    await loseAllDisks();
+    await node.hasLogged(/Cannot restore .*the backup is disputed/, 30_000, logged);
+    return warnings.join();
+  };
+
+  const before = { ...written };
+  const [earlier = ''] = /\S+@latest/.exec(await loseDiskInDispute()) ?? [];
+  const { lineage } = (await shelf.snapshots())[0] ?? expect.unreachable();
+  await succeeds(node, 'restore', earlier, '--yes', '--lineage', lineage);
+  await cluster.isHealthy();
+  expect(await keysOn(node)).toEqual(before);
+  expect((await write('after the restore')).warnings.join()).not.toContain('S38');
+
+  const [, id = ''] = /snapshot accept ([^\s"]+)/.exec(await loseDiskInDispute()) ?? [];
+  await succeeds(node, 'snapshot', 'accept', id);
+  await cluster.isHealthy();
+  expect(await keysOn(node)).toEqual({ ...written, balance: wrong });
+});

@@ -1,0 +1,248 @@
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { confirmsHistory } from '../../../../../machines/backup/disputes.ts';
+import { planRetention } from '../../../../../machines/backup/retention.ts';
+import type { FollowedChanges } from '../../../../../machines/backup/snapshot-facts.ts';
+import { isE2dEntry } from '../../../../../machines/backup/snapshot-order.ts';
+import { systemClock as clock } from '../../../../../src/base/clock/clock.ts';
+import { segmentFilesIn } from '../../../../../src/cluster/backup/change-log/segment-files.ts';
+import { pooledMembers } from '../../../../../src/cluster/backup/disputes/other-members.ts';
+import { Review } from '../../../../../src/cluster/backup/disputes/review.ts';
+import { settleDispute } from '../../../../../src/cluster/backup/disputes/verdict-store.ts';
+import { Catalogue } from '../../../../../src/cluster/backup/listing/read-catalogue.ts';
+import { StoreManager } from '../../../../../src/cluster/backup/manager.ts';
+import { rollbackWarnings } from '../../../../../src/cluster/backup/reports/rollback-warnings.ts';
+import { saveStoppedDatabase } from '../../../../../src/cluster/shutdown/save-stopped-database.ts';
+import { MemoryStore } from '../../../../support/memory-store.ts';
+import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
+import { load } from '../../../base/config/machine.ts';
+import { ScriptedHistory, scanScripted as scan } from '../digests/scripted-history.ts';
+
+const { signal } = new AbortController();
+const patience = { timeout: 20_000, interval: 5 };
+const stored = ['balance=1000', 'price=old', 'job=done'];
+const damaged = ['balance=9000', 'price=old', 'job=done'];
+const otherChanges = ['balance=1000', 'price=new', 'job=done'];
+const lower = stored.slice(0, 2);
+
+/** Member 0 has backed up `stored`: its first write in a snapshot, and the rest in a change log. */
+async function backedUp(size: number) {
+  const etcds = Array.from({ length: size }, () => new ScriptedHistory(stored[0]));
+  const members = etcds.map((_, at) => ({
+    ...{ id: `${at}`, name: `n${at}`, learner: false },
+    ...{ peerUrls: [], clientUrls: [`${at}`] },
+  }));
+  const clusterIds = etcds.map(() => 'c1');
+  const endpoints = etcds.map(({ endpoint }, at) => ({
+    ...endpoint,
+    url: `${at}`,
+    status: async () => ({
+      ...(await endpoint.status()),
+      memberId: `${at}`,
+      clusterId: clusterIds[at],
+    }),
+    memberList: async () => ({ clusterId: 'c1', members }),
+  }));
+  const objects = new MemoryStore();
+  const catalogue = new Catalogue({ objects, single: async () => null });
+  const { snapshots } = await load({ flags: { 'snapshot-backup-url': 'file:///backups' } });
+  const config = { ...snapshots, backupDelayMs: 1 };
+  const open = async () => ({ config, catalogue, keys: [], encryptionKey: null, close() {} });
+  const otherMembers = pooledMembers({ at: (url) => endpoints[Number(url)] });
+  const deps = { clock, config, otherMembers, environment: { scan }, onProblem() {} };
+  const none = async () => null;
+  const writerAt = (at: number, id = 'restarted') => {
+    const endpoint = endpoints[at];
+    const manager = new StoreManager({
+      ...deps,
+      openSnapshots: open,
+      record: { read: none, write: none, path: none, missingMount: none },
+      files: segmentFilesIn(temporaryDirectory()),
+      runOf: (source) => (source === endpoint ? { id, witnessed: new Set() } : null),
+      etcdVersion: async () => '3.6.14',
+      lineage: async () => 'oak',
+    } as never);
+    onTestFinished(() => manager.close());
+    const owner = { lineage: 'oak', endpoint };
+    const take = (request = {}) =>
+      manager.take({ ...owner, trigger: 'interval', requiredSize: size, ...request }, signal);
+    let state: FollowedChanges | undefined;
+    return {
+      manager,
+      take,
+      async follow() {
+        const taken = await take({ mayContinue: true, startsLog: true });
+        state = undefined;
+        manager.followChanges(taken.id, endpoint).subscribe((latest) => {
+          state = latest;
+        });
+        const hasResult = () => state?.ended ?? state?.isSuperseded ?? state?.verifiedRevision;
+        return vi.waitUntil(() => hasResult() && state, patience);
+      },
+      async store(...writes: string[]) {
+        for (const etcd of etcds) etcd.put(...writes);
+        await vi.waitUntil(() => state?.revision === etcds[0].revision, patience);
+        return manager.storeChanges(signal, { areLast: false });
+      },
+      async review() {
+        const { verdicts } = manager.arbiter;
+        const review = new Review({
+          ...deps,
+          open,
+          scan,
+          verdicts,
+          onOverruled() {},
+          onSettled() {},
+        });
+        review.start(await catalogue.list({ signal }), { ...owner, signal });
+      },
+    };
+  };
+  const first = writerAt(0, 'first');
+  await first.follow();
+  await first.store(...stored.slice(1));
+  await first.manager.storeReceived(signal);
+  const entries = async () => (await catalogue.list({ signal })).entries.filter(isE2dEntry);
+  return {
+    ...{ objects, etcds, clusterIds, writerAt, entries },
+    set(...histories: string[][]) {
+      for (const [at, writes] of histories.entries()) etcds[at].writes = [...writes];
+    },
+    async saveStopped(at: number) {
+      const { revision, endpoint } = etcds[at];
+      const data = { revision, members, index: 300, term: 2, etcdVersion: null };
+      const base = { ...(await entries())[0], memberId: `${at}` };
+      const saving = { ...deps, snapshots: await open(), signal };
+      await saveStoppedDatabase({ ...data, stream: endpoint.snapshot }, base, saving);
+    },
+    outcome: async () => ({
+      history: (await entries())[0].record.ordinal,
+      verdicts: objects.keys.flatMap((key) => /^e2d.verdicts.c1.(.*)/.exec(key)?.[1] ?? []),
+      asks: 'point' in (await first.manager.read(['oak'], signal)),
+      offersUndo: rollbackWarnings(await entries(), { lineage: 'oak', nowMs: 0 }).some(Boolean),
+    }),
+  };
+}
+
+const continued = { history: 0, verdicts: ['1/1-damaged'], asks: false, offersUndo: false };
+const reverted = { history: 1, verdicts: [], asks: false, offersUndo: true };
+const disputed = { history: 1, verdicts: [], asks: true, offersUndo: false };
+const contradictions = [[damaged], [otherChanges], [lower]];
+
+test.each(contradictions)('S38: a snapshot is taken from another member: %j', async (writes) => {
+  const { set, writerAt, outcome, entries } = await backedUp(3);
+  set(stored, writes);
+  await expect(writerAt(1).take()).resolves.toMatchObject({ kind: 'taken', revision: 4 });
+  expect(await outcome()).toEqual(continued);
+  expect(await entries()).toHaveLength(2);
+});
+
+test.each(contradictions)('S38: the log continues from another member: %j', async (writes) => {
+  const { set, writerAt, outcome, entries } = await backedUp(3);
+  set(stored, writes);
+  const writer = writerAt(1);
+  expect(await writer.follow()).toMatchObject({ isSuperseded: true });
+  expect(await writer.follow()).toMatchObject({ verifiedRevision: 4 });
+  expect(await writer.store('later=1')).toMatchObject({ revision: 5 });
+  expect(await outcome()).toEqual(continued);
+  expect(await entries()).toHaveLength(1);
+});
+
+test.each([
+  ['all are behind', [lower, lower, lower], reverted],
+  ['all have other changes', [otherChanges, otherChanges, otherChanges], reverted],
+  ['some have caught up', [lower, otherChanges, otherChanges], reverted],
+  ['one was not reverted', [lower, lower, stored], { ...disputed, offersUndo: true }],
+  ['one has the first snapshot', [damaged, damaged, stored], disputed],
+  [
+    'one differs from all',
+    [damaged, otherChanges, otherChanges],
+    { ...reverted, verdicts: ['0/1-damaged'] },
+  ],
+])('S38: the majority contradicts the backup, and %s', async (_, histories, expected) => {
+  const { set, writerAt, outcome } = await backedUp(3);
+  set(...histories);
+  await writerAt(0).take();
+  expect(await outcome()).toEqual(expected);
+});
+
+test.each([
+  ['a lower revision', lower, 'restarted', 0, reverted],
+  ['other changes', otherChanges, 'restarted', 0, reverted],
+  ['other changes since a compaction', [...lower, 'job=failed'], 'restarted', 3, reverted],
+  ['other changes in the same process', otherChanges, 'first', 0, disputed],
+  ['the same changes', damaged, 'restarted', 0, disputed],
+  ['no changes to compare', damaged, 'restarted', 4, disputed],
+])('S38: without other members, etcd has %s', async (_, writes, run, compacted, expected) => {
+  const { set, etcds, writerAt, outcome } = await backedUp(1);
+  set(writes);
+  etcds[0].compacted = compacted;
+  await writerAt(0, run).take();
+  expect(await outcome()).toEqual(expected);
+});
+
+test('S38: another cluster has no vote, and the members overrule a dispute later', async () => {
+  const { set, clusterIds, writerAt, outcome } = await backedUp(3);
+  set(damaged);
+  clusterIds.fill('c2', 1);
+  const writer = writerAt(0);
+  await writer.take();
+  expect(await outcome()).toEqual(disputed);
+  clusterIds.fill('c1');
+  await writer.review();
+  await expect.poll(outcome, patience).toEqual({ ...disputed, verdicts: ['0/1-damaged'] });
+  await writer.take();
+  expect(await outcome()).toEqual({ ...continued, history: 2, verdicts: ['0/1-damaged'] });
+});
+
+test('S28: a dispute ends when all members confirm the new history', async () => {
+  const { set, clusterIds, writerAt, outcome } = await backedUp(3);
+  set(damaged, damaged, damaged);
+  clusterIds.fill('c2', 1);
+  const writer = writerAt(0);
+  await writer.take();
+  expect(await outcome()).toEqual(disputed);
+  clusterIds.fill('c1');
+  await writer.review();
+  await expect.poll(outcome, patience).toEqual({ ...disputed, asks: false });
+});
+
+test('S38: copies do not confirm a disputed history', () => {
+  const votes = ['a', 'b', 'c'].map((memberId) => ({ memberId, agrees: true, digest: 'x' }));
+  expect(confirmsHistory({ voters: 3, votes }, ['a'])).toBe(false);
+  expect(confirmsHistory({ voters: 3, votes }, ['a', 'b', 'gone'])).toBe(true);
+});
+
+test('S28: a member whose damaged key was overwritten is cleared', async () => {
+  const { set, writerAt, outcome } = await backedUp(3);
+  set(stored, damaged);
+  const writer = writerAt(1);
+  await writer.take();
+  await writer.follow();
+  await writer.store('balance=5');
+  await writer.review();
+  await expect.poll(outcome, patience).toHaveProperty('verdicts', ['1/1-damaged', '1/2-cleared']);
+});
+
+test('S38: both histories are kept until an operator accepts the new one', async () => {
+  const { set, objects, writerAt, outcome, entries } = await backedUp(1);
+  const [{ id: snapshotId }] = await entries();
+  set(damaged);
+  const chained = new Set([snapshotId, (await writerAt(0).take()).id]);
+  const policy = { allMs: 0, hourlyMs: 0, dailyMs: 0, count: 1 };
+  const request = { lineage: 'oak', policy, chained, nowMs: Date.now() };
+  const prunedLogs = async () => planRetention({ ...request, entries: await entries() }).unchained;
+  expect(await prunedLogs()).toEqual([]);
+  await settleDispute(objects, { snapshotId }, { signal });
+  expect(await prunedLogs()).toEqual([snapshotId]);
+  expect(await outcome()).toEqual({ ...disputed, asks: false });
+});
+
+test('S38: a stopped member does not replace the backup with damaged data', async () => {
+  const { set, writerAt, outcome, saveStopped } = await backedUp(3);
+  set(stored, damaged);
+  await writerAt(1).take();
+  await expect(saveStopped(1)).rejects.toThrow('differs from the majority');
+  set(otherChanges);
+  await saveStopped(0);
+  expect(await outcome()).toMatchObject({ history: 1, asks: true });
+});
