@@ -2,6 +2,7 @@ import { isBackupOnly } from '../backup-only/decisions.ts';
 import { descendsFromAny } from '../lifecycle/ancestry.ts';
 import { takeoverOf } from '../lifecycle/clean-shutdown.ts';
 import { rivalsOf } from '../lifecycle/rival-clusters.ts';
+import { isBoundByRollback } from '../lifecycle/rollback.ts';
 import { isSettled, quorumIsHeld } from '../local-member/status.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { BackupContext, BackupUpdate } from './context.ts';
@@ -15,6 +16,8 @@ export function aliveRecordIsDue(context: BackupContext): boolean {
   const due = probe?.aliveRecordsDue;
   if (due === undefined || due.readAtMs === aliveTriedAtMs) return false;
   if (due.records.some(({ lineage }) => lineage !== identity.lineage)) return false;
+  // S35: an alive record would cancel the record of a rollback that can still take effect.
+  if (isBoundByRollback(identity)) return false;
   const isMember = isBackupOnly(context) || isSettled(context);
   return isMember && quorumIsHeld(context) && !mayStepDown(context);
 }

@@ -26,8 +26,9 @@ import { describePointInTime } from '../point-in-time.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { restorePointName } from '../snapshot-id.ts';
 import { isE2dEntry } from '../snapshot-order.ts';
-import { planEndOfHistory, planLatest, snapshotOnlyPlan } from './latest.ts';
+import { planEndOfHistory, snapshotOnlyPlan } from './latest.ts';
 import { type Point, planPoint } from './point.ts';
+import { planLatestUnlessRolledBack } from './recorded-rollbacks.ts';
 import { ambiguous, refusal, refusePoint } from './refusals.ts';
 import { planRevision } from './revision.ts';
 import { historyByClock } from './time.ts';
@@ -54,7 +55,8 @@ export function planRestore(
   if (id === undefined) {
     const own = withActiveLineage(requester, contents);
     if ('kind' in own) return own;
-    if (request.kind === 'snapshot' || request.kind === 'latest') return planLatest(contents, own);
+    if (request.kind === 'snapshot' || request.kind === 'latest')
+      return planLatestUnlessRolledBack(contents, own);
     if (request.kind === 'revision') return planInTimeline(request, contents, requester);
     const lived = historiesOf(contents.entries, own);
     if ('kind' in lived) return lived;

@@ -4,6 +4,7 @@ import type { ChainPoint, JoinedChain, Segment, WriteTimeRange } from '../change
 import type { CoverageRecord } from '../coverage-records.ts';
 import type { DigestRange } from '../digests.ts';
 import type { RestoringNodes } from '../graph/owners.ts';
+import type { RecordedRollback } from '../graph/rollback-records.ts';
 import type { PointInTime } from '../point-in-time.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../snapshot-entry.ts';
 import type { E2dEntry } from '../snapshot-order.ts';
@@ -31,6 +32,7 @@ export interface StoreContents {
   readonly entries: readonly SnapshotEntry[];
   /** Entries that may be snapshots, but whose metadata could not be read. */
   readonly unknown: readonly UnknownSnapshot[];
+  readonly rollbacks?: readonly RecordedRollback[] | undefined;
   /** By snapshot id. It includes logs whose snapshot is missing. */
   readonly logs: ReadonlyMap<string, ChangeLog>;
   /** For each lineage, the snapshot id from which all its logs have been listed. */

@@ -17,6 +17,7 @@ import type {
   SnapshotRecord,
 } from '../../../machines/backup/snapshot-record.ts';
 import type { NodeEffects } from '../../../machines/effects.ts';
+import type { BootstrapPlan } from '../../../machines/facts.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import type { ObjectStore } from '../../adapters/object-stores/object-store.ts';
 import type { LogOwner } from './change-log/continuous-backup.ts';
@@ -34,6 +35,8 @@ export interface SnapshotManager {
   /** Returns this node's latest snapshot if a listing has shown that it is gone, or null. */
   missingSnapshotId(): string | null;
   /** S33: returns the alive records to write, according to the latest read of the backup store. */
+  /** S35: records a requested restore before it serves. A failure is only logged (S19). */
+  recordRollback(plan: BootstrapPlan, signal: AbortSignal): Promise<void>;
   aliveRecordsDue(): DueAliveRecords | null;
   recordAlive(records: readonly AliveRecord[], signal: AbortSignal): Promise<void>;
   /** The most recent scheduled snapshot time, on the monotonic clock, or null. */

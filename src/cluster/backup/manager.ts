@@ -49,6 +49,7 @@ import { storeIdentityVerifier } from './listing/store-identity.ts';
 import { StoreMemory } from './listing/store-memory.ts';
 import { distrustUnencrypted } from './listing/unencrypted-backups.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
+import { recordRollback } from './record-rollback.ts';
 import { BackupHealth } from './reports/backup-health.ts';
 import { KeyChangeWatch } from './reports/key-change.ts';
 import { restoreTestStatus } from './reports/restore-test-status.ts';
@@ -264,6 +265,10 @@ export class StoreManager implements SnapshotManager {
     const snapshots = await this.open();
     const seeker = await this.seeker(lineages, signal, nodes);
     return { snapshots, seeker, newestSeen: seeker.lastSeen?.id ?? null };
+  }
+
+  recordRollback(plan: BootstrapPlan, signal: AbortSignal): Promise<void> {
+    return recordRollback(plan, { ...this.#deps, open: () => this.open() }, signal);
   }
 
   /** A restore starts a new lineage, so this machine stops expecting the old lineage's snapshot. */

@@ -10,6 +10,7 @@ import { originalsOf, otherClustersOf } from '../../../machines/backup/graph/cop
 import { lineagesIn } from '../../../machines/backup/graph/graph.ts';
 import { livedBy } from '../../../machines/backup/graph/lineages.ts';
 import { describeOwner } from '../../../machines/backup/graph/owners.ts';
+import { answersToRollbacks } from '../../../machines/backup/graph/rollback-records.ts';
 import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import type { Bounds, ObjectStore } from '../../adapters/object-stores/object-store.ts';
 import { jsonBody } from '../../adapters/object-stores/source.ts';
@@ -57,9 +58,15 @@ export class SharedStoreWatch {
     );
   }
 
-  note({ entries, alive = [] }: Pick<Listing, 'entries' | 'alive'>, own: string): void {
+  note(
+    { entries, alive = [], rollbacks = [] }: Pick<Listing, 'entries' | 'alive' | 'rollbacks'>,
+    own: string,
+  ): void {
     const nowMs = this.#clock.nowMs();
-    const records = dueAliveRecords({ entries, alive }, own);
+    const records = [
+      ...dueAliveRecords({ entries, alive }, own),
+      ...answersToRollbacks(rollbacks, own),
+    ];
     this.#due = records.length === 0 ? null : { records, readAtMs: nowMs };
     const hasAsked = (lineage: string) => lastAliveNumber(alive, { lineage, other: own }) > 0;
     const newestOfEach = lineagesIn(entries).map(({ newest }) => newest);

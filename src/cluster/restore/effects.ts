@@ -52,7 +52,8 @@ export function restoreEffects(resources: RestoreResources) {
       if (takeover !== undefined) await takeOver(resources, takeover, signal);
       return null;
     },
-    installSnapshot: async ({ plan }) => {
+    installSnapshot: async ({ plan }, signal) => {
+      await host.snapshots?.recordRollback(plan, signal);
       if (plan.snapshot?.isRebuild) refuseLaterWrites(await host.inspectData(), plan.snapshot);
       return host.installSnapshot(plan);
     },

@@ -1,6 +1,7 @@
 import type { RestoringNodes } from '../../../machines/backup/graph/owners.ts';
 import type { NodeEffects } from '../../../machines/effects.ts';
 import type { BootstrapPlan, PinnedSnapshot } from '../../../machines/facts.ts';
+import type { SnapshotManager } from '../backup/host.ts';
 import type { DiskHost } from '../disk/host.ts';
 import type { EtcdHost } from '../local-member/host.ts';
 import type { RecordHost } from '../membership/host.ts';
@@ -41,4 +42,10 @@ export interface RestoreHost extends RecordHost {
   discardStaged(keep: BootstrapPlan | null): Promise<void>;
 }
 
-export type RestoreResources = NodeResources<RestoreHost & DiskHost & EtcdHost & HasShutdownHost>;
+interface RecordsRollbacks {
+  readonly snapshots: Pick<SnapshotManager, 'recordRollback'> | null;
+}
+
+export type RestoreResources = NodeResources<
+  RestoreHost & DiskHost & EtcdHost & HasShutdownHost & RecordsRollbacks
+>;

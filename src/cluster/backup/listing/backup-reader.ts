@@ -138,6 +138,7 @@ export class BackupReader {
     return {
       entries,
       unknown,
+      rollbacks: this.#listing.rollbacks,
       logs: this.#logs,
       listedFrom: this.#listedFrom,
       times: this.#times,

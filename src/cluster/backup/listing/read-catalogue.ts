@@ -5,6 +5,10 @@ import {
   withAliveRecords,
 } from '../../../../machines/backup/graph/alive-records.ts';
 import { snapshotsOf } from '../../../../machines/backup/graph/graph.ts';
+import {
+  type RecordedRollback,
+  recordedRollbacks,
+} from '../../../../machines/backup/graph/rollback-records.ts';
 import { parseRetiredKeyName, type RetiredKey } from '../../../../machines/backup/key-change.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../../../../machines/backup/snapshot-entry.ts';
 import {
@@ -74,6 +78,8 @@ export interface Listing {
   readonly alive?: readonly AliveRecord[];
   /** Absent if no member was ever found damaged. */
   readonly verdicts?: readonly MemberVerdict[];
+  /** Absent if there are none. */
+  readonly rollbacks?: readonly RecordedRollback[];
   /** The restore tests that have started and may still be running. Absent if there are none. */
   readonly testMarkers?: readonly TestMarker[];
   /** Absent if there are none. */
@@ -208,6 +214,7 @@ export class Catalogue {
     const ordered = withAliveRecords(sortSnapshots(entries), alive, (lineage) =>
       listedShutdown(objects, lineage),
     );
+    const rollbacks = recordedRollbacks(objects, ordered, alive);
     const inaccessible = objects.flatMap(inaccessibleSnapshot);
     const unreadable = [...readings.flatMap(({ unknown }) => unknown ?? []), ...inaccessible];
     const missing =
@@ -221,6 +228,7 @@ export class Catalogue {
       ...(alive.length > 0 && { alive }),
       ...(verdicts.length > 0 && { verdicts }),
       ...(retiredKeys.length > 0 && { retiredKeys }),
+      ...(rollbacks.length > 0 && { rollbacks }),
       ...(testMarkers.length > 0 && { testMarkers }),
       ...(hidden.warnings.length > 0 && { warnings: hidden.warnings }),
       names: [...found.map(({ id }) => id), ...(single === null ? [] : [single.name])].sort(),

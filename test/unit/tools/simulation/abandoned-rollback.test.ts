@@ -1,5 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { runE2d } from '../../../../src/tools/simulation/operator/commands.ts';
 import { SimulatedHost } from '../../../../src/tools/simulation/simulated-host.ts';
+import { statusOf } from '../../../../src/tools/simulation/status-of.ts';
 import { continuousBackupWorld } from './changing-world.ts';
 import { clientOf, loseAllDisks, resultOf, storeOf } from './checkers/run-world.ts';
 
@@ -69,5 +71,32 @@ test('a rollback that reached quorum is repeated if it is lost before its first 
   expect(chosen).toHaveLength(1);
   expect(record.revision).toBeLessThan(lastRevision);
   expect(await lose()).toBe(record.revision);
+  expect(stored.violations).toEqual([]);
+});
+
+test('S35: the recorded rollback makes a second loss ask, and the offered command repeats it', async () => {
+  const { run, write, chosen, stored, lose } = await continuousBackupWorld({
+    happened: ({ kind }) => {
+      if (kind === 'installed') storeOf(run.world).isFull = true;
+    },
+  });
+  const [wanted, last] = [await write(1), await write(2)];
+  const [machine] = run.world.machines;
+  const snapshotId = `${storeOf(run.world).snapshots[0].id}@${wanted}`;
+  const order = { kind: 'goBack', snapshotId, lineage: machine.identity.lineage } as const;
+  machine.e2dProcess.node.driver.send({ type: 'operator.restore.requested', order });
+  await run.pass(5_000);
+  expect(await lose()).toBe(wanted);
+  expect(await lose()).toBeNull();
+  const { sentence, remedies } = statusOf(machine).waitingFor;
+  expect(sentence).toContain(`records a rollback to revision ${wanted}`);
+  expect(sentence).toContain(`Revision ${last} has the writes`);
+  const args = ['restore', snapshotId];
+  expect(remedies).toMatchObject([{ kind: 'command' }, { args }]);
+
+  // S19: the full backup store refuses this record, and the restore continues.
+  await resultOf(run, runE2d(run.world, machine, args), 10_000);
+  expect(chosen.at(-1).keyspace.revision).toBe(wanted);
+  expect(await write()).toBeGreaterThan(last);
   expect(stored.violations).toEqual([]);
 });
