@@ -61,7 +61,7 @@ export interface OfferedPoint {
 /** The cluster that a snapshot was taken from, as it was at that time. */
 export interface SnapshotOrigin {
   readonly requiredSize: number;
-  /** See `SnapshotRecord.settings`. */
+  /** Only in the event logs of releases up to 0.5.0, which trusted `e2d.json` for them. */
   readonly settings?: SnapshotRecord['settings'];
   /** Absent for a snapshot of another tool. */
   readonly lineage?: string;

@@ -1,4 +1,5 @@
 import type { NodeContext } from '../context.ts';
+import type { EtcdSettings } from '../desired-state.ts';
 import type { BootstrapPlan, EtcdLaunch, Identity } from '../facts.ts';
 import { ancestorsOf } from '../lifecycle/ancestry.ts';
 import { initialClusterOf, type PlanStep, planStep } from '../lifecycle/plan.ts';
@@ -22,6 +23,7 @@ export const planView = [
 
 interface PlanContext extends Pick<NodeContext, (typeof planView)[number]> {
   readonly planStep: PlanStep | null;
+  readonly stagedSettings?: EtcdSettings | null;
 }
 
 /** The time after which a node checks the plan again, even if gossip has not changed. */
@@ -105,15 +107,17 @@ function shutdownToClaim({ decision, storeOrigin }: PlanContext): Pick<Identity,
 
 /** A restored cluster is a new cluster, so this node keeps nothing of its old member (S5). */
 function identityInNewCluster(context: PlanContext, { snapshot }: BootstrapPlan): Identity {
-  const { identity, storeOrigin } = context;
+  const { identity, stagedSettings, storeOrigin } = context;
   if (snapshot === undefined) return identity;
+  // S34: new machines take the settings of the verified database. Anyone can edit `e2d.json`.
+  const settings = identity.settings ?? stagedSettings ?? storeOrigin?.settings;
   // The new cluster's record must list its ancestors.
   const ancestors = ancestorsOf(identity);
   return {
     ...withClusterRecord(identity, null),
     memberId: null,
     clusterId: null,
-    ...settingsAfterRestore(identity.settings ?? storeOrigin?.settings, snapshot.copy),
+    ...settingsAfterRestore(settings, snapshot.copy),
     ...(ancestors.length === 0 ? {} : { ancestors }),
     ...formerMembersIn(context),
   };

@@ -8,6 +8,58 @@ const caughtBy = (test: string) => ({
 /** Guards for a lineage that continues after a restore has replaced it. */
 export const undoneRestoreGuards: readonly Guard[] = [
   {
+    id: 'S35-rollback-recorded',
+    rule: 'S35',
+    guard: 'a rollback is recorded in the backup store before it serves',
+    prevents: 'A total loss brings the discarded writes back.',
+    file: 'src/cluster/restore/effects.ts',
+    find: 'await host.snapshots?.recordRollback(plan, signal);',
+    without: 'signal.throwIfAborted();',
+    caughtBy: {
+      file: 'test/unit/tools/simulation/abandoned-rollback.test.ts',
+      test: 'makes a second loss ask',
+    },
+  },
+  {
+    id: 'S35-rollback-asks',
+    rule: 'S35',
+    guard: 'a restore that finds only the record of a rollback asks',
+    prevents: 'The discarded writes return without a question.',
+    file: 'machines/backup/planner/recorded-rollbacks.ts',
+    find: 'rollbacks.length === 0',
+    without: 'rollbacks.length >= 0',
+    caughtBy: {
+      file: 'test/unit/machines/backup/planner/recorded-rollbacks.test.ts',
+      test: 'a record alone',
+    },
+  },
+  {
+    id: 'S1-rollback-outlived',
+    rule: 'S1',
+    guard: 'a rollback is not repeated automatically if the old cluster kept running',
+    prevents: "The old cluster's later writes are dropped.",
+    file: 'machines/backup/planner/recorded-rollbacks.ts',
+    find: 'seeker = remembered?.isOutlived',
+    without: 'seeker = remembered?.revision === -1',
+    caughtBy: {
+      file: 'test/unit/machines/backup/planner/recorded-rollbacks.test.ts',
+      test: 'the old cluster outlived',
+    },
+  },
+  {
+    id: 'S34-recorded-settings',
+    rule: 'S34',
+    guard: 'new machines ignore the etcd settings in e2d.json',
+    prevents: 'Anyone who can write to the backup store chooses etcd flags.',
+    file: 'src/cluster/backup/listing/read-store.ts',
+    find: 'requiredSize, lineage, raftIndex, voters,',
+    without: '...entry.record, requiredSize, lineage, raftIndex, voters,',
+    caughtBy: {
+      file: 'test/unit/tools/simulation/edited-settings.test.ts',
+      test: 'ignores etcd settings',
+    },
+  },
+  {
     id: 'S35-undone-changes',
     rule: 'S35',
     guard: 'changes past the recorded end keep a replaced lineage open',

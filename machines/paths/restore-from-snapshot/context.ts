@@ -1,3 +1,4 @@
+import type { EtcdSettings } from '../../desired-state.ts';
 import type { PlanStep } from '../../lifecycle/plan.ts';
 import { type ContextOf, defineContext, type UpdateOf } from '../../runtime/chart-context.ts';
 import { planView } from '../plan-steps.ts';
@@ -8,6 +9,8 @@ interface Private {
   readonly hasFetched: boolean;
   /** The plan whose snapshot is restored next to the data directory, ready to be installed. */
   readonly stagedPlan: string | null;
+  /** The etcd settings in that plan's database. */
+  readonly stagedSettings: EtcdSettings | null;
   /**
    * The plan that has passed the last check before its commit (S2). For a rollback, a final
    * snapshot exists. For a lost cluster, it is still lost.
@@ -19,6 +22,7 @@ export const nothingPrepared: Private = {
   planStep: null,
   hasFetched: false,
   stagedPlan: null,
+  stagedSettings: null,
   securedPlan: null,
 };
 

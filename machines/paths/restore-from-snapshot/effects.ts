@@ -1,3 +1,4 @@
+import type { EtcdSettings } from '../../desired-state.ts';
 import type {
   BootstrapPlan,
   FormerMember,
@@ -16,6 +17,12 @@ export interface PlanToConfirm {
    * refuse.
    */
   readonly isOwn: boolean;
+}
+
+export interface StagedRestore {
+  readonly planId: string;
+  /** The settings in the restored database. Absent if it has none. */
+  readonly settings?: EtcdSettings;
 }
 
 export const restoreActors = {
@@ -38,7 +45,7 @@ export const restoreActors = {
     { readonly lineages: readonly string[]; readonly isFromSource?: true },
     { readonly fit: string | null }
   >('Downloads in advance the snapshot that the coordinator is likely to choose.'),
-  stageSnapshot: effect<{ readonly plan: BootstrapPlan }, { readonly planId: string }>(
+  stageSnapshot: effect<{ readonly plan: BootstrapPlan }, StagedRestore>(
     'Restores the plan’s snapshot next to the data directory, and checks that it opens.',
   ),
   discardStaged: effect('Deletes the staged data of a restore that will not take place.'),

@@ -219,12 +219,12 @@ const active = restoreSetup.createStateConfig({
             {
               guard: 'rebuildIsProposed',
               target: 'confirmingClusterLost',
-              actions: { type: 'recordStaged', params: ({ event }) => event.output.planId },
+              actions: { type: 'recordStaged', params: ({ event }) => event.output },
               meta: { rule: 'S15' },
             },
             {
               target: 'agreeingOnSnapshotAndMembers',
-              actions: { type: 'recordStaged', params: ({ event }) => event.output.planId },
+              actions: { type: 'recordStaged', params: ({ event }) => event.output },
             },
           ],
           onError: [

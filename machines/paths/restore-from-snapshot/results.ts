@@ -4,6 +4,7 @@ import type { ErrorInfo, OperatorRestoreRequest, PinnedSnapshot } from '../../fa
 import { message } from '../../messages.ts';
 import { nodesUnableToRollBack, withoutEtcdForCopy } from '../../restore-requests/claims.ts';
 import { nothingPrepared, type RestoreContext, type RestoreUpdate } from './context.ts';
+import type { StagedRestore } from './effects.ts';
 
 /** Records the chosen snapshot and what the operator agreed to discard. The plan contains both. */
 export function recordChoice({ order }: RestoreContext, choice: PinnedSnapshot): RestoreUpdate {
@@ -97,8 +98,11 @@ export function recordLastCheck({ identity }: RestoreContext): RestoreUpdate {
   return { securedPlan: identity.plan?.plan.id ?? null };
 }
 
-export function recordStaged(_: RestoreContext, stagedPlan: string): RestoreUpdate {
-  return { stagedPlan };
+export function recordStaged(
+  _: RestoreContext,
+  { planId, settings }: StagedRestore,
+): RestoreUpdate {
+  return { stagedPlan: planId, stagedSettings: settings ?? null };
 }
 
 export function recordConfirmation(_: RestoreContext, vouchedPlan: string): RestoreUpdate {

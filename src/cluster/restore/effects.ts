@@ -32,8 +32,8 @@ export function restoreEffects(resources: RestoreResources) {
         : await host.fetchAhead(lineages, signal, nodesHere(resources)),
     }),
     stageSnapshot: async ({ plan }, signal) => {
-      await host.stageSnapshot(plan, signal);
-      return { planId: plan.id };
+      const settings = await host.stageSnapshot(plan, signal);
+      return { planId: plan.id, ...(settings && { settings }) };
     },
     discardStaged: async () => {
       await host.discardStaged(null);

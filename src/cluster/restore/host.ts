@@ -1,4 +1,5 @@
 import type { RestoringNodes } from '../../../machines/backup/graph/owners.ts';
+import type { EtcdSettings } from '../../../machines/desired-state.ts';
 import type { NodeEffects } from '../../../machines/effects.ts';
 import type { BootstrapPlan, PinnedSnapshot } from '../../../machines/facts.ts';
 import type { SnapshotManager } from '../backup/host.ts';
@@ -32,8 +33,8 @@ export interface RestoreHost extends RecordHost {
     signal: AbortSignal,
     nodes?: RestoringNodes,
   ): Promise<string | null>;
-  /** Restores the plan's snapshot into the staging directory. */
-  stageSnapshot(plan: BootstrapPlan, signal: AbortSignal): Promise<void>;
+  /** Restores the plan's snapshot into the staging directory, and returns the settings in it. */
+  stageSnapshot(plan: BootstrapPlan, signal: AbortSignal): Promise<EtcdSettings | undefined>;
   /** Returns true if the plan's snapshot is staged but not yet installed. */
   hasStaged(plan: BootstrapPlan): Promise<boolean>;
   /** S3: moves the current data aside, and the staged data into its place. */

@@ -8,7 +8,7 @@ import { readDatabaseEnd } from '../../adapters/etcd/data-dir/database-end.ts';
 import { readLoggedRevision } from '../../adapters/etcd/data-dir/unapplied-writes.ts';
 import type { Clock } from '../../base/clock/clock.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
-import { E2dError } from '../../base/errors/e2d-error.ts';
+import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { say } from '../../base/errors/say.ts';
 import type { Log } from '../../base/log/create-log.ts';
 import type { StoreManager } from '../backup/manager.ts';
@@ -56,7 +56,17 @@ export function realRestoreHost(deps: RestoreHostDeps) {
         signal,
       });
     },
-    stageSnapshot: (plan, signal) => stage(deps, plan, signal),
+    async stageSnapshot(plan, signal) {
+      await stage(deps, plan, signal);
+      return staging.settingsOf(plan, signal).catch((error: unknown) => {
+        signal.throwIfAborted();
+        deps.log.warn(
+          { rule: 'S4' },
+          `Cannot read the etcd settings in the restored database (${textOf(error)}). e2d applies them once etcd serves.`,
+        );
+        return undefined;
+      });
+    },
     hasStaged: (plan) => staging.hasStaged(plan),
     discardStaged: (keep) => staging.discard(keep),
     installSnapshot: (plan) => install(deps, plan),

@@ -1,6 +1,7 @@
 import { mkdir, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { revisionJump } from '../../../machines/backup/stored-lineage.ts';
+import type { EtcdSettings } from '../../../machines/desired-state.ts';
 import type { BootstrapPlan, PinnedSnapshot } from '../../../machines/facts.ts';
 import { initialClusterOf } from '../../../machines/lifecycle/plan.ts';
 import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
@@ -194,6 +195,12 @@ export class RestoreStaging {
 
   hasStaged(plan: BootstrapPlan): Promise<boolean> {
     return exists(join(this.#stagedPath(plan), 'member'));
+  }
+
+  /** S34: returns the etcd settings in the staged database. */
+  async settingsOf(plan: BootstrapPlan, signal: AbortSignal): Promise<EtcdSettings | undefined> {
+    const { readDatabaseSettings } = await import('./database-settings.ts');
+    return readDatabaseSettings(join(this.#stagedPath(plan), 'member', 'snap', 'db'), { signal });
   }
 
   /** S35: returns the revision at which the staged data matched etcd's digest, or null. */

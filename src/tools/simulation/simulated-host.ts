@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { RestoringNodes } from '../../../machines/backup/graph/owners.ts';
+import type { EtcdSettings } from '../../../machines/desired-state.ts';
 import type {
   DataCheck,
   DataOwner,
@@ -40,7 +41,7 @@ import type { Host } from '../../node/host.ts';
 import { SimulatedCertificates } from './certificates/simulated-certificates.ts';
 import { endOfLog } from './etcd/log-end.ts';
 import type { EtcdProcess as SimulatedEtcd } from './etcd/process.ts';
-import { restoredData } from './etcd/restored-data.ts';
+import { restoredData, restoredSettings } from './etcd/restored-data.ts';
 import type { E2dProcess, Machine } from './machine.ts';
 import { storeManagerOf } from './store/simulated-backup-host.ts';
 import { chooseRestoreSource, fetchAhead, fetchPlanned } from './store/simulated-restore.ts';
@@ -230,7 +231,13 @@ export class SimulatedHost implements Host {
     return id;
   }
 
-  async stageSnapshot(plan: BootstrapPlan, signal: AbortSignal): Promise<void> {
+  async stageSnapshot(plan: BootstrapPlan, signal: AbortSignal): Promise<EtcdSettings | undefined> {
+    await this.#stage(plan, signal);
+    const { staged } = this.#process.machine.disk;
+    return staged ? restoredSettings(staged.data) : undefined;
+  }
+
+  async #stage(plan: BootstrapPlan, signal: AbortSignal): Promise<void> {
     const sha256 = plan.snapshot?.sha256 ?? '';
     if (await this.hasStaged(plan)) return;
     if (!(await this.#read(({ disk }) => disk.fetched.has(sha256)))) {

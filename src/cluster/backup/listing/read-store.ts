@@ -144,8 +144,9 @@ export function refuseUnconfirmed({
 
 export function originOf(entry: SnapshotEntry): Pick<StoreReading, 'origin'> {
   if (entry.kind !== 'e2d') return {};
-  const { requiredSize, settings, lineage, raftIndex, members, external } = entry.record;
+  const { requiredSize, lineage, raftIndex, members, external } = entry.record;
   const voters = members.filter(({ learner }) => !learner);
-  const size = { requiredSize, ...(settings && { settings }) };
-  return { origin: { ...size, lineage, raftIndex, voters, ...(external && { isExternal: true }) } };
+  return {
+    origin: { requiredSize, lineage, raftIndex, voters, ...(external && { isExternal: true }) },
+  };
 }

@@ -36,7 +36,7 @@ export async function distrustUnencrypted(
   const point = await newestEncryptedPoint(backup, requester);
   // S6: the operator has to choose between several clusters in any case.
   if (reading.fact === 'ambiguous' && point === null) return reading;
-  // The restored cluster takes its etcd settings from the origin.
+  // The nodes take the lost cluster's size and members from the origin.
   const offer = point
     ? { point: toOfferedPoint(point), ...originOf(point.entry) }
     : origin && { origin };

@@ -1,5 +1,8 @@
 import { revisionJump } from '../../../../machines/backup/stored-lineage.ts';
+import type { EtcdSettings } from '../../../../machines/desired-state.ts';
 import type { BootstrapPlan } from '../../../../machines/facts.ts';
+import { parseClusterRecord } from '../../../adapters/etcd/e2d-keys/cluster-record.ts';
+import { clusterRecordKey } from '../../../adapters/etcd/e2d-keys/keys.ts';
 import type { LogEntry } from './commands.ts';
 import type { DataDir } from './disk.ts';
 import { clusterIdOf, compareIds, memberIdOf } from './identifiers.ts';
@@ -45,4 +48,10 @@ export function restoredFrom({
 }: DataDir): Extract<LogEntry['command'], { kind: 'restored' }> | null {
   const command = log[0]?.command;
   return command?.kind === 'restored' ? command : null;
+}
+
+export function restoredSettings(data: DataDir): EtcdSettings | undefined {
+  const [, stored] =
+    restoredFrom(data)?.keyspace.keys.find(([key]) => key === clusterRecordKey) ?? [];
+  return stored && parseClusterRecord(stored)?.settings;
 }

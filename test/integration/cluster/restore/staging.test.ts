@@ -16,7 +16,19 @@ let snapshot: Snapshot;
 let sha256: string;
 
 beforeAll(async () => {
-  snapshot = await takeSnapshot();
+  const recordWith = (limit: string) =>
+    JSON.stringify({
+      lineage: 'l-1',
+      requiredSize: 1,
+      settings: { flags: { 'max-txn-ops': limit } },
+    });
+  snapshot = await takeSnapshot({
+    puts: [
+      ['/_e2d/cluster', recordWith('200')],
+      ['/_e2d/cluster', recordWith('300')],
+      ['/user/cluster', recordWith('400')],
+    ],
+  });
   sha256 = createHash('sha256')
     .update(await readFile(snapshot.file))
     .digest('hex');
@@ -75,6 +87,9 @@ test('a new process distrusts an earlier download, but reuses earlier staged dat
   );
   await staging.stage({ plan: planOf('p-1'), ...localMember }, { signal });
   expect(await later.hasStaged(planOf('p-1'))).toBe(true);
+  expect(await later.settingsOf(planOf('p-1'), signal)).toEqual({
+    flags: { 'max-txn-ops': '300' },
+  });
   await later.discard(planOf('p-1'));
   expect(await later.hasStaged(planOf('p-1'))).toBe(true);
 });

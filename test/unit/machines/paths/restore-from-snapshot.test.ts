@@ -161,6 +161,19 @@ describe('the coordinator of a restore', () => {
     expect(run.input('launchEtcd').launch).not.toHaveProperty('settings');
   });
 
+  test('S34: a new machine starts with the settings in the restored database', () => {
+    const stored = { flags: { 'max-txn-ops': '9' } };
+    const own = identity('a', { requiredSize: 1 });
+    const run = new ChartRun({ ...alone, snapshots })
+      .done('prepare', prepared({ identity: own, store: 'unread' }))
+      .send({ type: 'store.read', atMs: 0, reading: { fact: 'snapshot', sentence: 's' } })
+      .done('chooseSnapshot', { choice, passedOver: [] });
+    const planId = pin(run).input('stageSnapshot').plan.id;
+    run.done('stageSnapshot', { planId, settings: stored }).done('confirmLoss', null);
+    pin(pin(run)).done('installSnapshot', { movedTo: null });
+    expect(run.input('launchEtcd').launch.settings?.flags).toEqual(stored.flags);
+  });
+
   test('records what was restored, once it runs, and takes a snapshot of the new lineage', () => {
     const run = new ChartRun({ ...alone, snapshots })
       .done(

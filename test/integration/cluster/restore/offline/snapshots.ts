@@ -64,6 +64,7 @@ export async function takeSnapshot({
   users = false,
   leased = [] as readonly string[],
   leaseSeconds = 600,
+  puts = [] as readonly (readonly [key: string, value: string])[],
 } = {}): Promise<Snapshot> {
   const cluster = await startEtcdCluster(1);
   const snapshot = new Snapshot();
@@ -71,6 +72,7 @@ export async function takeSnapshot({
     const { clientUrl } = cluster.member(0);
     const gateway = new EtcdGateway(new URL(clientUrl).host, 30_000);
     for (let key = 0; key < keyCount; key += 1) await gateway.put(`key-${key}`, 'v'.repeat(2_000));
+    for (const [key, value] of puts) await gateway.put(key, value);
     gateway.close();
     etcdctl(clientUrl, ['put', 'key-1', 'again']);
     const lease =
