@@ -1,5 +1,5 @@
 import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
-import type { ClusterId } from '../../../../machines/facts.ts';
+import type { BootstrapPlan, ClusterId } from '../../../../machines/facts.ts';
 import { volatilePrefix } from '../../../adapters/etcd/e2d-keys/keys.ts';
 import {
   buildChangeLog,
@@ -26,7 +26,8 @@ type ChosenEvent = Extract<WorldEvent, { readonly kind: 'chosen' }>;
  * Checks the continuous backup. A healthy cluster has backed up all its writes after the delay. An
  * automatic restore never omits a backed-up write, even one after a gap in the change log, for
  * which e2d must wait (S1). It may repeat an operator's rollback that took effect, and was lost
- * before its first snapshot, because the operator has discarded the later writes.
+ * before its first snapshot, because the operator has discarded the later writes. Those never
+ * return automatically once the backup store shows the rollback (S35).
  */
 export class ChangeLogChecker implements Checker {
   readonly violations: Violation[] = [];
@@ -35,6 +36,7 @@ export class ChangeLogChecker implements Checker {
   #orderedSha256: string | null = null;
   /** The content hash of each cluster that was installed on an operator's request. */
   readonly #orderedClusters = new Map<ClusterId, string>();
+  #lastOrdered: BootstrapPlan | null = null;
 
   constructor(world: () => World) {
     this.#world = world;
@@ -46,6 +48,7 @@ export class ChangeLogChecker implements Checker {
     const { sha256, isOrdered } = event.plan.snapshot;
     const data = this.#world().machines.find(({ name }) => name === event.machine)?.disk.data;
     if (isOrdered && data) this.#orderedClusters.set(data.clusterId, sha256);
+    if (isOrdered) this.#lastOrdered = event.plan;
     if (isOrdered) this.#orderedSha256 = sha256;
     else if (sha256 !== this.#orderedSha256) this.#orderedSha256 = null;
   }
@@ -59,11 +62,29 @@ export class ChangeLogChecker implements Checker {
     );
   }
 
+  /** Says what the listing shows of the last rollback, while that has no snapshot. */
+  #listedRollback(store: SimulatedStore, shown: readonly string[]): 'recorded' | 'outlived' | null {
+    const { id, snapshot } = this.#lastOrdered ?? {};
+    const has = (prefix: string) => shown.some((key) => key.startsWith(prefix));
+    if (!has(`e2d.rollback/${id}/${snapshot?.replaces}/`)) return null;
+    if (store.snapshots.some(({ record }) => record.lineage === id)) return null;
+    return has(`e2d.alive/${snapshot?.replaces}/${id}/`) ? 'outlived' : 'recorded';
+  }
+
   #checkChoice({ machine, keyspace, shown = [] }: ChosenEvent): void {
     const world = this.#world();
     const { store } = world;
     const lineage = lineageIn(keyspace);
-    if (store === null || lineage === null || this.#repeatsRollback(keyspace)) return;
+    if (store === null || lineage === null) return;
+    const rollback = this.#listedRollback(store, shown);
+    if (rollback !== 'outlived' && this.#repeatsRollback(keyspace)) return;
+    const { replaces, revision = 0 } = this.#lastOrdered?.snapshot ?? {};
+    if (rollback === 'recorded' && lineage === replaces && keyspace.revision > revision) {
+      this.#reportViolation(
+        'S35',
+        `${machine} automatically chose writes that a rollback discarded`,
+      );
+    }
     const restoredWrites = new Set(keyspace.writes);
     const newer = newerSnapshot(world, keyspace, shown);
     if (newer !== undefined) {
