@@ -26,7 +26,7 @@ const bans: readonly Ban[] = [
   {
     use: 'process.exit',
     instead: 'throw an E2dError',
-    allowedIn: /^src\/cli\/(main|commands\/run)\.ts$/,
+    allowedIn: /^src\/cli\/(main|force-exit)\.ts$/,
   },
   {
     use: 'AbortSignal.timeout',

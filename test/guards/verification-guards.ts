@@ -112,7 +112,7 @@ export const verificationGuards: readonly Guard[] = [
     rule: 'S35',
     guard: 'a stored snapshot says inside its encryption that it has digests',
     prevents: 'Anyone with access to the bucket turns verification off unnoticed.',
-    file: 'src/cluster/backup/snapshots/save-snapshot.ts',
+    file: 'src/cluster/backup/snapshots/read-packed.ts',
     find: 'hasDigests: true',
     without: 'hasDigests: false',
     caughtBy: {
