@@ -18,6 +18,7 @@ import type { NodeEffects } from '../../../machines/effects.ts';
 import type { ErrorInfo } from '../../../machines/facts.ts';
 import { votersOf } from '../../../machines/quorum.ts';
 import { EtcdError, plainErrorOf, toEtcdError } from '../../adapters/etcd/client/etcd-error.ts';
+import { untilAborted } from '../../adapters/object-stores/retry.ts';
 import {
   isFullError,
   isStoreOutage,
@@ -266,23 +267,11 @@ export class BackupSource {
 
   /** S30: stores every write so far, and then hands the lineage over to the next process. */
   async finish(stop: AbortSignal): Promise<void> {
-    const { backup, log } = this.#deps;
     if (this.#current === null) return;
     const signal = deadline(finishTimeoutMs, stop, this.#deps.timers);
     try {
-      await this.#storeLastWrites(signal);
-      const current = this.#require();
-      current.endpoint.close();
-      await this.#uploadReceived(signal);
-      const evidence = evidenceOf(current);
-      await this.#resumePoint.remove().catch((error: unknown) => {
-        throw explainDiskError(error);
-      });
-      if (await handOver(await backup.open(), evidence, { signal })) {
-        log.info(`Stopped. The next start can continue lineage ${current.lineage}.`);
-      } else {
-        log.warn(`Stopped before the first snapshot of lineage ${current.lineage} was stored.`);
-      }
+      // A call to a hung network share cannot be cancelled.
+      await untilAborted(this.#finish(signal), signal);
     } catch (cause) {
       if (cause instanceof E2dError && cause.code === 'E2D_DISK') throw cause;
       const message = `Cannot upload the last writes to the backup store: ${textOf(cause)}`;
@@ -293,6 +282,23 @@ export class BackupSource {
 
   close(): void {
     this.#current?.endpoint.close();
+  }
+
+  async #finish(signal: AbortSignal): Promise<void> {
+    const { backup, log } = this.#deps;
+    await this.#storeLastWrites(signal);
+    const current = this.#require();
+    current.endpoint.close();
+    await this.#uploadReceived(signal);
+    const evidence = evidenceOf(current);
+    await this.#resumePoint.remove().catch((error: unknown) => {
+      throw explainDiskError(error);
+    });
+    if (await handOver(await backup.open(), evidence, { signal })) {
+      log.info(`Stopped. The next start can continue lineage ${current.lineage}.`);
+    } else {
+      log.warn(`Stopped before the first snapshot of lineage ${current.lineage} was stored.`);
+    }
   }
 
   async #storeLastWrites(signal: AbortSignal): Promise<void> {

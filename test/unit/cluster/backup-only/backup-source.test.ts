@@ -5,6 +5,7 @@ import { storeError } from '../../../../src/adapters/object-stores/store-error.t
 import { systemClock as clock } from '../../../../src/base/clock/clock.ts';
 import { rejectOnAbort } from '../../../../src/base/clock/reject-on-abort.ts';
 import type { HistoryVerdict } from '../../../../src/cluster/backup/digests/compare-history.ts';
+import { Arbiter } from '../../../../src/cluster/backup/disputes/arbiter.ts';
 import type { SnapshotRequest } from '../../../../src/cluster/backup/host.ts';
 import type { StoreManager } from '../../../../src/cluster/backup/manager.ts';
 import { BackupSource } from '../../../../src/cluster/backup-only/backup-source.ts';
@@ -45,7 +46,16 @@ function sourceOf(clusterId: string, up = 'a') {
     await request.beforeSaving?.(signal);
     saved.push(request);
   };
-  const backup = { open, storeReceived, prune, flush, compare, take } as unknown as StoreManager;
+  const arbiter = new Arbiter({ open, clock } as never);
+  const backup = {
+    arbiter,
+    open,
+    storeReceived,
+    prune,
+    flush,
+    compare,
+    take,
+  } as unknown as StoreManager;
   const logged: unknown[] = [];
   const write = (...parts: unknown[]) => void logged.push(...parts);
   const log = { info: write, warn: write };
@@ -126,6 +136,18 @@ test('S26: a handover replaces the resume point', async () => {
   await source.finish(signal);
   expect(store.objects.keys.join()).toContain('handover');
   expect(disk.point).toBeNull();
+});
+
+test('S30: a planned stop ends at its deadline, even if an upload cannot be cancelled', async () => {
+  const { source, flush, connect } = sourceOf('c1');
+  await connect();
+  flush.mockReturnValue(new Promise(() => undefined));
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const onError = vi.fn();
+  source.finish(signal).catch(onError);
+  await vi.advanceTimersByTimeAsync(45_000);
+  expect(String(onError.mock.lastCall)).toContain('Cannot upload the last writes');
 });
 
 describe('S30: a planned stop without a connection', () => {
