@@ -1,6 +1,7 @@
 import { words } from '../../../machines/advice/wording.ts';
 import type { NodeContext } from '../../../machines/context.ts';
 import { rivalsOf } from '../../../machines/lifecycle/rival-clusters.ts';
+import { etcdIsNotRunning, nodesWithQuorum } from '../../../machines/local-member/status.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 import { advise, takeAction } from '../../../machines/remedy.ts';
 import type { WaitReport } from '../../../machines/status-report.ts';
@@ -12,7 +13,7 @@ import type { UnmanagedSuccessor } from '../../cluster/shared/resources.ts';
  */
 export function rivalWarning(context: NodeContext): string | null {
   const rivals = rivalsOf(context);
-  if (rivals.length === 0) return null;
+  if (rivals.length === 0 || !ownClusterMayServe(context)) return null;
   const named = rivals.map(({ name, clusterId }) => `${name} (cluster ${clusterId})`).join(', ');
   const when = rivals.some(runsWithQuorum)
     ? 'accepts writes'
@@ -41,4 +42,10 @@ export function unmanagedSuccessorWait(
       'Both may accept writes (split brain)',
     ...advise(start),
   };
+}
+
+/** A node without usable data sees the recovered cluster before it joins it. That is no split. */
+function ownClusterMayServe(context: NodeContext): boolean {
+  const isDataLost = context.data.kind === 'none' || context.data.kind === 'unreadable';
+  return !isDataLost || !etcdIsNotRunning(context) || nodesWithQuorum(context).length > 0;
 }

@@ -3,6 +3,7 @@ import type { ClusterAnswer } from '../../../../machines/facts.ts';
 import { rebuildMs } from '../../../../machines/local-member/other-clusters.ts';
 import type { NodeEvent } from '../../../../machines/node/events.ts';
 import { nextStep } from '../../../../machines/runtime/step.ts';
+import { rivalWarning } from '../../../../src/node/reports/rival-warning.ts';
 import { statusReport } from '../../../../src/node/reports/status.ts';
 import {
   clientUrlOf,
@@ -74,6 +75,14 @@ describe('S15: a second cluster with the same origin', () => {
     run.send({ type: 'gossip.changed', atMs: 0, peers: [runningPeer] });
     expect(run.state).toContain('succession.recent');
     expect(warningsOf(run)).toBe('');
+  });
+
+  test('is no split brain for a node without usable data, unless its old cluster serves', () => {
+    const { context } = voterWithSuccessor().snapshot;
+    const data = { kind: 'unreadable', problem: 'the database is missing' } as const;
+    const stopped = { ...context, pid: null, adoptedPid: null, data };
+    expect(rivalWarning({ ...stopped, peers: [heir] })).toBeNull();
+    expect(rivalWarning(stopped)).toContain('split brain');
   });
 
   test('that appeared before our members were known is probed once they are', () => {
