@@ -27,6 +27,19 @@ const inHealth = (test: string) => ({ file: 'test/unit/machines/member-health.te
 /** Guards for restarts and defragmentation, which make a member unavailable. */
 export const restartGuards: readonly Guard[] = [
   {
+    id: 'S27-hand-over-needs-database',
+    rule: 'S27',
+    guard: 'an etcd without its database is not restarted under another supervisor',
+    prevents: 'The restart discards the last copy of the database.',
+    file: 'src/cluster/adoption/restart.ts',
+    find: 'if (!(await missingFilesCheck(dataDir)())) return;',
+    without: 'if (dataDir) return;',
+    caughtBy: {
+      file: 'test/unit/cluster/adoption/release.test.ts',
+      test: 'whose database was deleted',
+    },
+  },
+  {
     id: 'S14-stalled-voter',
     rule: 'S14',
     guard: 'no stop relies on a voter that receives no entries',

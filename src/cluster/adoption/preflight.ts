@@ -19,6 +19,7 @@ import { isPermanentProblem, tlsProblems } from '../certificates/check-tls.ts';
 import { flagProblems } from '../local-member/flag-problems.ts';
 import { checkLaunch } from '../rolling-restart/preflight/check-launch.ts';
 import type { AdoptionPlan } from './plan.ts';
+import { refuseWithoutDatabase } from './restart.ts';
 
 interface PreflightContext {
   /** The etcd to adopt. */
@@ -84,6 +85,7 @@ async function checkRestart(
       ),
     ];
   }
+  await refuseWithoutDatabase(config.dataDir);
   const findings = await check(await locateEtcd({ ...search, onProgress }));
   // The restart lock is a key with a lease, which etcd cannot grant during an alarm.
   return [...checkAlarms(running.alarms), ...findings];

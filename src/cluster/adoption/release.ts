@@ -20,6 +20,7 @@ import { releaseRefused } from './errors.ts';
 import { type EtcdLaunch, etcdUnit } from './etcd-unit.ts';
 import { serviceOf } from './own-service.ts';
 import type { HandOverHost } from './restart.ts';
+import { refuseWithoutDatabase } from './restart.ts';
 import { hasSystemd, systemctl } from './systemd.ts';
 import { type ReturningEtcd, refuseReturn, returnToKubelet } from './to-kubelet.ts';
 
@@ -87,8 +88,10 @@ export async function checkRelease(
   host: ReleaseHost,
 ): Promise<void> {
   const returning = returningEtcdOf(plan);
-  if (returning !== null)
+  if (returning !== null) {
+    await refuseWithoutDatabase(plan.config.dataDir);
     await host.withCluster((cluster) => refuseReturn(returning, cluster, host.signal));
+  }
   if (plan.removesKeys) await refuseWhileOtherNodesRun(plan, options, host);
 }
 

@@ -3,6 +3,7 @@ import { refuseSecondUnavailable } from '../../../machines/membership/refuse-res
 import { memberName, quorumMargin, votersOf } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
+import { missingFilesCheck } from '../../adapters/etcd/data-dir/missing-files.ts';
 import { systemClock } from '../../base/clock/clock.ts';
 import { pause } from '../../base/clock/pause.ts';
 import { acquireLock, type MembershipLock, releaseLock } from '../membership/membership-lock.ts';
@@ -50,6 +51,15 @@ export function refuseWithoutMargin(name: string, seen: ClusterObservation): voi
   throw refused(
     `its cluster has ${voters} voters, and would lose quorum while ${name} restarts (S14)`,
     'Add a third member first: run "etcdctl member add" with --learner.',
+  );
+}
+
+/** S27: throws `E2D_ADOPT_REFUSED` if the running etcd has the last copy of its database open. */
+export async function refuseWithoutDatabase(dataDir: string): Promise<void> {
+  if (!(await missingFilesCheck(dataDir)())) return;
+  throw refused(
+    `its database in ${dataDir} is missing, so it could not start again (S27)`,
+    'Do not stop it. Run "etcdctl defrag" against this member, which writes the file again.',
   );
 }
 

@@ -3,6 +3,7 @@ import { groupIsAwaited, instanceIsRetained } from '../../../machines/auto-scali
 import type { AutoScalingReport } from '../../../machines/auto-scaling/facts.ts';
 import type { NodeContext } from '../../../machines/context.ts';
 import { observedPause, quorumIsHeld } from '../../../machines/local-member/status.ts';
+import { problemOf } from '../../../machines/member-health.ts';
 import { servingVoters } from '../../../machines/membership/liveness.ts';
 import { desiredSizeOf } from '../../../machines/membership/size.ts';
 import { joinWithAnd } from '../../../machines/phrases.ts';
@@ -93,7 +94,9 @@ function handOverBlocker(context: NodeContext): string | null {
   }
   if (observedPause(context)) return 'the cluster is paused. Run "e2d cluster resume"';
   const { members } = observation;
-  const serving = servingVoters({ ...observation, peers });
+  const serving = servingVoters({ ...observation, peers }).filter(
+    (one) => problemOf(one, observation.statuses) === null,
+  );
   const missing = members.filter((one) => one.id !== identity.memberId && !serving.includes(one));
   if (missing.length > 0) {
     return `waiting for ${joinWithAnd(missing.map(memberName))} to serve, or to be replaced`;

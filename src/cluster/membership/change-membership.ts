@@ -184,7 +184,7 @@ interface Observed {
 
 interface ObserveOptions {
   readonly asksRaft: boolean;
-  /** S14: set if a member is about to be unavailable. `briefly` means that its etcd keeps running. */
+  /** S14: set if a member is about to be unavailable. With `briefly`, its etcd keeps running. */
   readonly stops?: 'briefly' | 'etcd';
   /** S25: before this member leaves, the leader is asked about other voters that do not answer. */
   readonly departingId?: MemberId | null;

@@ -2,11 +2,13 @@ import { spawn } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
 import { identifyProcess, isSameProcessAlive } from '../../../../src/adapters/etcd/process/proc.ts';
 import {
+  checkRelease,
   type ReleaseHost,
   type ReleasePlan,
   release,
 } from '../../../../src/cluster/adoption/release.ts';
 import type { EtcdCluster } from '../../../../src/cluster/membership/transfer-leadership.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
 /** Releases a stand-in for e2d. Returns each step with the state of that process at the time. */
 async function stepsOfRelease(flush: ReleaseHost['flushBackup']): Promise<readonly string[]> {
@@ -53,4 +55,13 @@ test('S30: a release warns and continues if the backup cannot be finished', asyn
     expect.stringMatching(/^Warning: the last writes may not be backed up.*The store is down/),
     'remove keys: e2d is gone',
   ]);
+});
+
+test('S27: an etcd whose database was deleted is not returned to the kubelet', async () => {
+  const config = { dataDir: temporaryDirectory('release') };
+  const etcd = { name: 'a', args: [] as readonly string[] };
+  const plan = { config, etcd, manifest: '/etcd.yaml' } as ReleasePlan;
+  const host = { withCluster: async () => undefined } as unknown as ReleaseHost;
+  const error = await checkRelease(plan, { shouldWait: false }, host).catch(String);
+  expect(error ?? 'allowed').toContain('could not start again');
 });
