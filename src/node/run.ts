@@ -19,6 +19,7 @@ import { deadline } from '../base/clock/deadline.ts';
 import type { NodeConfig } from '../base/config/node-config.ts';
 import { storeReportOf } from '../base/config/store-report.ts';
 import { E2dError, textOf } from '../base/errors/e2d-error.ts';
+import { directRouteWarnings } from '../base/http/direct-routes.ts';
 import type { Log } from '../base/log/create-log.ts';
 import { checkTls } from '../cluster/certificates/check-tls.ts';
 import { type DatabaseUsageWatch, watchDatabaseUsage } from '../cluster/defrag/database-usage.ts';
@@ -276,6 +277,7 @@ function statusOf(
     ...warningsOfKind('gossip', warningsOf(resources.gossip)),
     ...warningsOfKind('gossip', resources.gossipWarnings),
     ...warningsOfKind('configuration', repairWarnings(config, settings)),
+    ...warningsOfKind('cloud', directRouteWarnings()),
     ...warningsOfKind('event-log', eventLogWarnings(journal)),
     ...warningsOfKind('configuration', config.warnings),
   ];

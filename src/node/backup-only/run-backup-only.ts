@@ -16,6 +16,7 @@ import { storeReportOf } from '../../base/config/store-report.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { isKnownToExist } from '../../base/files/exists.ts';
 import { mountSourcesOf } from '../../base/files/mounts.ts';
+import { directRouteWarnings } from '../../base/http/direct-routes.ts';
 import type { Log } from '../../base/log/create-log.ts';
 import { backupOnlyActors } from '../../cluster/backup-only/actors.ts';
 import { readLineageGap } from '../../cluster/backup-only/lineage-gap.ts';
@@ -129,6 +130,7 @@ async function runChart(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: R
         ...warningsOfKind('disk', disk.warnings()),
         ...warningsOfKind('certificates', certificate?.warnings()),
         ...warningsOfKind('heartbeat', heartbeat?.warnings()),
+        ...warningsOfKind('cloud', directRouteWarnings()),
         ...warningsOfKind('event-log', eventLogWarnings(journal)),
       ],
     });

@@ -7,6 +7,7 @@ import {
   prefersDirectRoute,
 } from '../../../base/http/direct-routes.ts';
 import { cloudAgent, usesProxy } from '../cloud-agent.ts';
+import { failureOf } from './errors.ts';
 
 export type RequestHandler = S3['config']['requestHandler'];
 
@@ -33,13 +34,13 @@ export function proxyHandler(
   const direct = handlerFor({ httpsAgent: trust, connectionTimeout: directConnectTimeoutMs });
   let retryDirectAtMs = Number.NEGATIVE_INFINITY;
   return {
-    async handle(request, options?: { readonly abortSignal?: AbortSignal }) {
+    async handle(request, options) {
       const address = `${request.hostname}:${request.port ?? 443}`;
       const sendProxied = () => proxied.handle(request, options);
       if (request.protocol !== 'https:' || !usesProxy(address)) return sendProxied();
       const sendDirect = () =>
         direct.handle(request, options).catch((error: unknown) => {
-          const isBlocked = !options?.abortSignal?.aborted && !noteDirectFailure(address);
+          const isBlocked = failureOf(error).name !== 'AbortError' && !noteDirectFailure(address);
           if (isBlocked) retryDirectAtMs = systemClock.nowMs() + retryDirectAfterMs;
           throw error;
         });
