@@ -45,6 +45,10 @@ export function commandsOf(step: Step, reach: Reach): string[] {
   }
 }
 
+export function offlineDefragCommand(dataDir: string): string {
+  return shellWords(['etcdutl', 'defrag', '--data-dir', dataDir]);
+}
+
 /** etcdctl refuses `--endpoints` if the variable is set, and the variable may name another etcd. */
 function etcdctlAt(url: string | null, placeholder: string, credentials: Credentials): string {
   const { caCertFile, certFile, keyFile, user, passwordFile } = credentials;

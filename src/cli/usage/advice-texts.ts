@@ -1,16 +1,17 @@
 import { say } from '../../base/errors/say.ts';
-import { defaultQuotaBytes, minGainBytes } from '../../cluster/usage/advise.ts';
+import { defaultQuotaBytes, isFarBelowQuota, minGainBytes } from '../../cluster/usage/advise.ts';
 import type { Advice, Step } from '../../cluster/usage/report.ts';
 import { formatSize } from '../output/amounts.ts';
 import {
   commandsOf,
   contextPlaceholder,
   memberPlaceholder,
+  offlineDefragCommand,
   type Reach,
   urlPlaceholder,
 } from './advice-commands.ts';
-import { describeCause, lastingFix } from './cause-texts.ts';
-import type { UsageReport } from './sections.ts';
+import { describeCause, lastingFix, restartWith } from './cause-texts.ts';
+import { freePageBytes, type UsageReport } from './sections.ts';
 
 interface Paragraph {
   readonly text: string;
@@ -40,15 +41,35 @@ export function adviceTexts(report: UsageReport, reach: Reach): Paragraph[] {
     .filter(([placeholder]) => commands.includes(placeholder))
     .map(([placeholder, meaning]) => ({ text: `Replace ${placeholder} with ${meaning}.` }));
   const isOnlyAlarm = report.advice[0]?.action === 'disarm';
-  const isOrdinary = isOnlyAlarm || (steps.length === 0 && report.cause.kind === 'live-data');
-  const label = steps.length === 0 ? 'If it keeps growing' : 'Lasting fix';
+  // A raised quota makes room, but leaves the cause.
+  const label =
+    steps.length === 0 || isOnlyAlarm ? 'Lasting fix, if it keeps growing' : 'Lasting fix';
+  const fix = [...(isOnlyAlarm ? [describeCause(report)] : []), `${label}: ${lastingFix(report)}`];
   return [
     { text: isOnlyAlarm ? describeAlarm(report) : describeCause(report) },
     { text: [describeSize(report), ...verdictOf(report)].join(' ') },
+    ...whileStopped(report),
     ...steps,
     ...replacements,
-    ...(isOrdinary ? [] : [{ text: `${label}: ${lastingFix(report)}` }]),
+    ...(report.cause.bytes === 0 ? [] : [{ text: fix.join(' ') }]),
   ];
+}
+
+/** S28: the numbered steps need a running etcd, which may not start until its disk has space. */
+function whileStopped(report: UsageReport): Paragraph[] {
+  const { source, advice, databaseBytes } = report;
+  if (source.dataDir === undefined || advice.length === 0) return [];
+  const freeBytes = freePageBytes(report);
+  if (freeBytes < minGainBytes) {
+    const text =
+      'Start etcd for these steps. If its disk is full, enlarge the disk, because ' +
+      '"etcdutl defrag" would find almost no free pages.';
+    return [{ text }];
+  }
+  const text =
+    `If etcd cannot start, defragment this member offline, which frees about ${formatSize(freeBytes)}. ` +
+    `That needs ${formatSize(databaseBytes - freeBytes)} of free disk space. Run it as the owner of the files:`;
+  return [{ text, commands: [offlineDefragCommand(source.dataDir)] }, { text: 'Once etcd runs:' }];
 }
 
 /** What a database with room holds is not why etcd rejects writes. */
@@ -86,7 +107,10 @@ function verdictOf(report: UsageReport): string[] {
     return ['etcd has a CORRUPT alarm. Find its cause first, and do not clear any alarm.'];
   }
   const isHistory = cause.kind === 'old-revisions' || cause.kind === 'rewritten-key';
-  const awaitsBackup = isHistory && (backedUpRevision ?? revision) < revision;
+  const hasRoom =
+    !isFull && isFarBelowQuota(report.largestMemberBytes, report.quotaBytes ?? defaultQuotaBytes);
+  const needsNothing = hasRoom && advice.length === 0;
+  const awaitsBackup = isHistory && !needsNothing && (backedUpRevision ?? revision) < revision;
   const isLive = source.kind === 'cluster';
   const backupLimit =
     backedUpRevision === 0
@@ -95,10 +119,11 @@ function verdictOf(report: UsageReport): string[] {
         'To compact the later revisions, run this command again once it has them.';
   const allClear =
     report.quotaBytes === null
-      ? 'If that is right, nothing needs to be done.'
-      : 'Nothing needs to be done.';
+      ? 'If that is right, nothing needs to be done now.'
+      : 'Nothing needs to be done now.';
   const sentences: (readonly [applies: boolean, text: string])[] = [
     [advice.length === 0 && !source.isRebuilt && !awaitsBackup, allClear],
+    [advice.length > 0 && hasRoom, 'With that quota, these steps only save disk space.'],
     [isFull && isLive, 'etcd rejects writes.'],
     [isFull && source.isLocalNode === true, 'e2d also tries to free space automatically.'],
     [advice.length > 0 && !isLive, 'The cluster may have changed since.'],
@@ -144,8 +169,8 @@ function describeQuota(bytes: number, report: UsageReport, { onNode }: Reach): s
     ? say`${{ action: 'add-etcd-flag', ...flag }}`
     : say`run "${{ action: 'etcd-flag-command', ...flag }}"`;
   const byHand =
-    `restart etcd with --${flag.name}=${bytes} ` +
-    '(if e2d runs this etcd, see docs/runbooks/the-database-is-full.md)';
+    `${restartWith({ [flag.name]: bytes })}. ` +
+    'If e2d runs this etcd, see docs/runbooks/the-database-is-full.md';
   const how = onNode === null ? byHand : onNode(withE2d);
   const size = formatSize(bytes);
   return [

@@ -56,7 +56,18 @@ export function lastingFix(report: UsageReport): string {
 /** Returns null if the API server or e2d already has the history compacted. */
 function compactionFix({ kubernetes, source, compactedRevision }: UsageReport): string | null {
   if (kubernetes !== null || source.isLocalNode) return null;
-  return compactedRevision > 0
-    ? "set etcd's --auto-compaction-retention, or shorten it."
-    : 'start etcd with --auto-compaction-retention=1h. This database was never compacted.';
+  if (compactedRevision > 0) {
+    return "set or shorten etcd's auto-compaction-retention, in its config file if it has one.";
+  }
+  // In a config file of etcd 3.5, the mode has no default.
+  const settings = { 'auto-compaction-mode': 'periodic', 'auto-compaction-retention': '1h' };
+  return `this database was never compacted, so ${restartWith(settings)}.`;
+}
+
+/** Names both forms, because a client cannot tell how etcd is configured. */
+export function restartWith(settings: Readonly<Record<string, string | number>>): string {
+  const entries = Object.entries(settings);
+  const flags = entries.map(([name, value]) => `--${name}=${value}`).join(' ');
+  const lines = entries.map(([name, value]) => `"${name}: ${value}"`).join(' and ');
+  return `restart etcd with ${flags}. If etcd has a config file, it ignores flags: set ${lines} there`;
 }

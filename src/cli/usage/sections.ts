@@ -18,8 +18,8 @@ export interface Section {
   readonly rows: readonly (readonly string[])[];
 }
 
-export function headline({ source, fileBytes, revision, isFull, leases }: UsageReport): string {
-  const size = `${formatSize(fileBytes)} at revision ${revision}, ${countOf(leases, 'lease')}`;
+export function headline({ source, databaseBytes, revision, isFull, leases }: UsageReport): string {
+  const size = `${formatSize(databaseBytes)} at revision ${revision}, ${countOf(leases, 'lease')}`;
   return `${source.name}: ${size}${isFull ? ', NOSPACE alarm raised' : ''}`;
 }
 
@@ -29,17 +29,23 @@ export function notes({ prefix, total, source }: UsageReport): string[] {
   return prefix === '' ? [] : [scope];
 }
 
-export function partsOf({ parts, fileBytes, source }: UsageReport) {
+/** Leaves out the space that etcd reserves at the end of its file, which no quota counts. */
+export function freePageBytes({ parts, fileBytes, databaseBytes }: UsageReport): number {
+  return Math.max(0, parts.freeBytes - (fileBytes - databaseBytes));
+}
+
+export function partsOf(report: UsageReport) {
+  const { parts, databaseBytes, source } = report;
   const part = (name: string, bytes: number, meaning: string) => ({
     ...{ name, bytes, meaning, size: formatSize(bytes) },
-    share: `${Math.round((100 * bytes) / fileBytes)}%`,
+    share: `${Math.round((100 * bytes) / databaseBytes)}%`,
   });
   const live = part('Live data', parts.liveBytes, 'current keys and values');
   if (source.isRebuilt) return [live];
   return [
     live,
     part('Old revisions', parts.oldBytes, 'overwritten or deleted, until a compaction'),
-    part('Free pages', parts.freeBytes, 'unused, until a defragmentation'),
+    part('Free pages', freePageBytes(report), 'unused, until a defragmentation'),
     part('Overhead', parts.overheadBytes, 'metadata, leases, and unused space within pages'),
   ];
 }

@@ -11,6 +11,8 @@ export interface Source {
   readonly name: string;
   /** True if changes were replayed onto a snapshot. Only its live data is then the cluster's. */
   readonly isRebuilt: boolean;
+  /** Only for the database of a stopped etcd. */
+  readonly dataDir?: string;
   /** Only for a running cluster. */
   readonly clusterId?: string;
   /** True if it is the local node's cluster, which is the only one that `e2d defrag` reaches. */

@@ -103,7 +103,8 @@ async function readSource<T>(context: SourceContext, read: ReadDatabase<T>): Pro
   }
   const path = local.isMember ? join(local.path, 'snap', 'db') : name;
   const source: Source = { kind: local.isMember ? 'data-dir' : 'file', name, isRebuilt: false };
-  return readPath(path, source, { context, read });
+  const [, dataDir] = /^(.+)\/member\/snap\/db$/.exec(path) ?? [];
+  return readPath(path, { ...source, ...(dataDir && { dataDir }) }, { context, read });
 }
 
 function analyzer({ invocation, session, progress }: SourceContext): ReadDatabase<UsageReport> {

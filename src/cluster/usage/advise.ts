@@ -1,3 +1,4 @@
+import { isFragmented } from '../../../machines/defrag/defragmentation.ts';
 import { isQuotaUsageLow } from '../../../machines/defrag/quota.ts';
 import type { Advice, Cause, DatabaseUsage, Step } from './report.ts';
 
@@ -28,7 +29,10 @@ export function advise(facts: AdviceFacts): Advice[] {
   const minGain = Math.max(minGainBytes, minShare * bytes.now);
   const compacts = compactTo !== null && bytes.defragmented - bytes.compacted >= minGain / 2;
   const gain = bytes.now - (compacts ? bytes.compacted : bytes.defragmented);
-  const freesBytes = gain >= minGain ? gain : 0;
+  const isWorthStall = isFarBelowQuota(bytes.now, facts.quotaBytes)
+    ? isFragmented({ sizeBytes: bytes.now, inUseBytes: bytes.now - gain })
+    : gain >= minGain;
+  const freesBytes = isWorthStall ? gain : 0;
   const needsQuota = !fits(bytes.now - freesBytes);
 
   const steps: Step[] = [];
@@ -40,6 +44,11 @@ export function advise(facts: AdviceFacts): Advice[] {
   if (first === undefined) return [];
   const room: Advice = { action: first.kind, group: null, freesBytes, needsOwner: false, steps };
   return needsQuota ? [room, ...deleteEvents(facts)] : [room];
+}
+
+/** etcd reuses free pages, so such a database needs a defragmentation only to save disk space. */
+export function isFarBelowQuota(sizeBytes: number, quotaBytes: number | null): boolean {
+  return quotaBytes !== null && sizeBytes < quotaBytes / 4;
 }
 
 /** S37: the backup could never read the revisions that a later compaction discards. */

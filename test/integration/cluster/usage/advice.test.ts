@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { type AddressInfo, connect, createServer } from 'node:net';
@@ -12,6 +13,7 @@ import { callE2d } from '../../../support/call-e2d.ts';
 import { TestCluster } from '../../../support/cluster.ts';
 import { longDeadline, stableLeader, startEtcdCluster } from '../../../support/etcd-launcher.ts';
 import { fragment } from '../../../support/fragment.ts';
+import { etcdToolPath } from '../../../support/keyspace.ts';
 import { fileTestStore } from '../../../support/shelf.ts';
 import { expectFreed, paste, usageOf } from '../../../support/usage.ts';
 import { SmallEtcd } from './small-etcd.ts';
@@ -78,17 +80,19 @@ test.each(incidents)('S37: advice for $cause.kind ($fix) loses no key', async (i
   expect(text).toMatch(/All\sclients\swait/);
   expect(text).not.toMatch(/\d\n[KM]iB/);
   if (incident.action === cleanUp) expectFreed(full.advice[0], full, await usageOf(...etcd.source));
-  expect(await etcd.followAdvice()).toContain('Nothing needs to be done.');
+  const later = (await etcd.followAdvice()).replaceAll('\n', ' ');
+  expect(later).toContain('Nothing needs to be done now.');
+  if (incident.action === enlarge) expect(later).toContain(incident.fix);
   expect(await etcd.keys()).toEqual(keys);
   await etcd.put(['/after'], 'works');
 });
 
 test('S37: a compaction stops at the backup, which gives the same diagnosis', async () => {
-  const etcd = await SmallEtcd.start('--quota-backend-bytes=100000000');
+  const etcd = await SmallEtcd.start('--quota-backend-bytes=6000000');
   const routes = Array.from({ length: 100 }, (_, index) => `/gateway/routes/${index}`);
   const rewrite = () => etcd.put(routes, 'x'.repeat(3_000));
   await rewrite();
-  expect(await etcd.followAdvice()).toContain('Nothing needs to be done.');
+  expect(await etcd.followAdvice()).toContain('Nothing needs to be done now.');
   expect((await callE2d('usage', await etcd.save())).out).toMatch(/If\sthat\sis\sright/);
   for (let round = 0; round < 5; round += 1) await rewrite();
   const revision = await rewrite();
@@ -117,6 +121,32 @@ test('S37: a compaction stops at the backup, which gives the same diagnosis', as
   const after = await usageOf(...flags);
   expect(after).toMatchObject({ compactedRevision: revision, advice: [] });
   expectFreed(before.advice[0], before, after);
+});
+
+test('the advice works for an etcd that has a config file, or is stopped', async () => {
+  const etcd = await SmallEtcd.start();
+  const routes = Array.from({ length: 50 }, (_, index) => `/routes/${index}`);
+  await etcd.fillUp(() => etcd.put(routes, 'x'.repeat(1_000)));
+  const keys = await etcd.keys();
+  // Without a known backup revision, no compaction is advised, so the quota must be raised.
+  const full = await callE2d('usage', ...etcd.source, '--state-dir', `${await etcd.save()}.none`);
+  const settings = full.out.match(/(?<=")[a-z-]+: \w+(?=")/g) ?? [];
+  expect(settings).toContain('auto-compaction-retention: 1h');
+  await paste((await usageOf(...etcd.source)).advice[0]?.commands.slice(0, 1) ?? []);
+
+  const dataDir = await etcd.stop();
+  const { out } = await callE2d('usage', dataDir);
+  expect(out).toContain(`${dataDir}: ${/database uses (\S+ MiB)/.exec(out)?.[1]} at revision`);
+  const [program, ...args] = wordsInShell(/^ {2}(.*)/m.exec(out)?.[1] ?? '');
+  expect(program).toBe('etcdutl');
+  execFileSync(etcdToolPath('etcdutl'), args, { stdio: 'pipe' });
+
+  await etcd.startWithConfigFile(settings);
+  const after = await usageOf(...etcd.source);
+  expect(after.quotaBytes).toBe(Number(/--quota-backend-bytes=(\d+)/.exec(full.out)?.[1]));
+  expect(after.databaseBytes).toBeLessThan(SmallEtcd.quotaBytes / 4);
+  expect(await etcd.followAdvice()).toMatch(/Lasting\sfix/);
+  expect(await etcd.keys()).toEqual(keys);
 });
 
 test('S2: no advice clears a corruption alarm, even a later one', async () => {
@@ -197,7 +227,8 @@ test('a cluster with users needs a login', async () => {
 });
 
 test('a cluster that e2d manages is defragmented with e2d', async () => {
-  const cluster = new TestCluster({ size: 1, flags: ['--defrag-max-stall', 'off'] });
+  const quota = '--etcd-extra-args=--quota-backend-bytes=40000000';
+  const cluster = new TestCluster({ size: 1, flags: ['--defrag-max-stall', 'off', quota] });
   const pool = createEndpointPool();
   onTestFinished(() => {
     pool.close();

@@ -1,3 +1,4 @@
+import { writeFile } from 'node:fs/promises';
 import { expect, onTestFinished } from 'vitest';
 import { callE2d } from '../../../support/call-e2d.ts';
 import {
@@ -85,6 +86,25 @@ export class SmallEtcd {
     }
     await waitUntilEtcdHealthy(this.#member);
     return out;
+  }
+
+  /** Returns the data directory. */
+  async stop(): Promise<string> {
+    await this.#member.kill('SIGTERM');
+    return this.#member.dataDir;
+  }
+
+  async startWithConfigFile(settings: readonly string[]): Promise<void> {
+    const { dataDir, peerUrl } = this.#member;
+    const lines = [
+      `data-dir: ${dataDir}`,
+      `listen-peer-urls: ${peerUrl}`,
+      `listen-client-urls: ${this.url}`,
+      `advertise-client-urls: ${this.url}`,
+      'enable-grpc-gateway: true',
+    ];
+    await writeFile(`${dataDir}.yaml`, [...lines, ...settings].join('\n'));
+    await this.#restartWith(`--config-file=${dataDir}.yaml`);
   }
 
   async #restartWith(flag: string): Promise<void> {

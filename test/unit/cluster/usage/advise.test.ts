@@ -38,6 +38,16 @@ test('the quota is raised if the history cannot be compacted yet', () => {
   expect(advise({ ...facts, compactTo: null })).toMatchObject([{ action: 'raise-quota' }]);
 });
 
+test.each([
+  [20e6, []],
+  [400e6, [{ kind: 'defragment' }]],
+])('far below the quota, %i bytes of free pages get the steps %j', (now, steps) => {
+  const bytes = { now, defragmented: 1e6, compacted: 1e6 };
+  expect(stepsFor({ ...fullOf('pods'), isFull: false, quotaBytes: 2 * size, bytes })).toEqual(
+    steps,
+  );
+});
+
 test('S37: a compaction stops at the backup', () => {
   const targets = [null, 12, 7, 3].map((backedUpRevision) =>
     compactionTarget({ revision: 10, compactedRevision: 3, backedUpRevision }),
