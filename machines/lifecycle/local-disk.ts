@@ -2,6 +2,7 @@ import { outsideHelm } from '../advice/wording.ts';
 import type { MemberId } from '../facts.ts';
 import { advise, takeAction } from '../remedy.ts';
 import type { Decision } from './decision.ts';
+import { remediesAfterEtcdutl } from './etcdutl-restore.ts';
 import { cite, type LifecycleFacts } from './lifecycle-facts.ts';
 
 /**
@@ -83,8 +84,9 @@ export function askForeignData(facts: LifecycleFacts): Decision | null {
       takeAction('repair-disk', [{ action: 'attach-disk' }]),
       takeAction(
         'move-data-aside',
-        'Or move the directory "member" out of the data directory, and this node joins as a new member.',
+        'Or move the directory "member" out of the data directory, and this node joins as a new member once the others have quorum.',
       ),
+      ...remediesAfterEtcdutl(facts),
     ),
     facts: cite(facts, { dataMemberId: owner.memberId }),
   };

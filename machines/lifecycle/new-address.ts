@@ -2,6 +2,7 @@ import { words } from '../advice/wording.ts';
 import { isListedAt, quorumOf } from '../quorum.ts';
 import { advise, takeAction } from '../remedy.ts';
 import type { Decision } from './decision.ts';
+import { remediesAfterEtcdutl } from './etcdutl-restore.ts';
 import { cite, type LifecycleFacts } from './lifecycle-facts.ts';
 import { memberOfData } from './local-disk.ts';
 
@@ -49,7 +50,7 @@ export function decideNewAddress(facts: LifecycleFacts): Decision | null {
     // A sole member has no cluster to rejoin, so its data must not be moved away.
     const rejoin = takeAction(
       'move-data-aside',
-      'If neither applies, move the directory "member" out of the data directory, and this node joins as a new member.',
+      'If neither applies, move the directory "member" out of the data directory, and this node joins as a new member once the others have quorum.',
     );
     return {
       kind: 'ask',
@@ -63,7 +64,7 @@ export function decideNewAddress(facts: LifecycleFacts): Decision | null {
           'stop-node',
           words`If that member is running elsewhere, ${{ action: 'switch-off' }}.`,
         ),
-        ...(identity.requiredSize === 1 ? [] : [rejoin]),
+        ...(identity.requiredSize === 1 ? [] : [rejoin, ...remediesAfterEtcdutl(facts)]),
       ),
     };
   }

@@ -6,6 +6,7 @@ import { quorumOf } from '../quorum.ts';
 import { advise, runCommand, takeAction } from '../remedy.ts';
 import { decideAdmission } from './admission.ts';
 import type { CitedFacts, Decision } from './decision.ts';
+import { remediesAfterEtcdutl } from './etcdutl-restore.ts';
 import { cite, type LifecycleFacts, namesOf } from './lifecycle-facts.ts';
 
 export type ReadableData = Extract<OwnData, { readonly kind: 'readable' }>;
@@ -73,7 +74,11 @@ export function decideWithFormerData(facts: LifecycleFacts): Decision | null {
               'machine.',
           ),
         )
-      : advise(takeAction('repair-disk', [{ action: 'attach-disk' }]), recoverIfLost)),
+      : advise(
+          takeAction('repair-disk', [{ action: 'attach-disk' }]),
+          recoverIfLost,
+          ...remediesAfterEtcdutl(facts),
+        )),
     facts: cite(facts, { dataMemberId: data.member?.memberId ?? null }),
   };
 }

@@ -6,6 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
+import { etcdToolPath } from '../../support/keyspace.ts';
 import type { TestNode } from '../../support/test-node.ts';
 
 let cluster: TestCluster;
@@ -256,6 +257,45 @@ describe('a manual restore of three nodes', () => {
     cluster.start();
     await cluster.isHealthy();
     expect(readValue(cluster.node(2), '/app')).toBe('saved');
+  });
+
+  test('S28: is the way out after each node was restored with etcdutl', async () => {
+    const first = cluster.node(0);
+    const file = join(cluster.directory, 'own.db');
+    etcdctl(first, 'put', '/app', 'in the file');
+    etcdctl(first, 'snapshot', 'save', file);
+    const { id } = (await first.report()).cluster;
+    await cluster.node(2).hasRecorded('its cluster', ({ reach }) => reach?.clusterId === id);
+    await Promise.all(cluster.nodes.map((node) => node.killBoth()));
+    for (const node of cluster.nodes) {
+      const { dataDir, peerUrl } = node;
+      await rename(dataDir, `${dataDir}.old`);
+      // Without a list, the only member is at localhost:2380, which this test does not own.
+      const alone = [
+        `--initial-cluster=default=${peerUrl}`,
+        `--initial-advertise-peer-urls=${peerUrl}`,
+      ];
+      const args = ['snapshot', 'restore', file, '--data-dir', dataDir, ...alone];
+      expect(spawnSync(etcdToolPath('etcdutl'), args).status).toBe(0);
+      // The state directory may be kept or lost, which are different waits.
+      if (node !== cluster.node(2)) await rename(`${dataDir}.old/e2d`, `${dataDir}/e2d`);
+    }
+    cluster.start();
+    for (const node of cluster.nodes)
+      await node.hasLogged(/with etcdutl: .*e2d reset.*e2d snapshot restore FILE/, 30_000);
+
+    await Promise.all(cluster.nodes.map((node) => node.stop()));
+    const confirmed = async (node: TestNode, ...args: readonly string[]) => {
+      const { stderr } = await node.runWithMarkers(...args);
+      const flags = /--yes(?: --lineage [\w-]+)?/.exec(stderr)?.[0].split(' ') ?? [];
+      const done = await node.runWithMarkers(...args, ...flags);
+      expect(done.code, stderr + done.stderr).toBe(0);
+    };
+    for (const node of cluster.nodes) await confirmed(node, 'reset');
+    await confirmed(first, 'snapshot', 'restore', file, ...flagsOf(first, 3).slice(0, -2));
+    cluster.start();
+    await cluster.isHealthy();
+    expect(readValue(cluster.node(2), '/app')).toBe('in the file');
   });
 
   test('requires a token, an explicit snapshot ID and a matching member list', async () => {
