@@ -83,7 +83,8 @@ async function checkHealth(invocation: Invocation): Promise<number> {
 /** Changes when the reason to wait does. The messages also change with every age in them. */
 function stageOf(found: StatusReport | E2dError): string {
   if (found instanceof E2dError) return found.code;
-  return [healthOf(found), found.waitingFor?.rule, found.needsOperator].join();
+  const backup = found.backupOnly && found.verdicts?.backup?.state;
+  return [healthOf(found), found.waitingFor?.rule, found.needsOperator, backup].join();
 }
 
 /** A node that does not answer yet may be about to start. */

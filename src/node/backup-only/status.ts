@@ -3,8 +3,9 @@ import { ownStatus } from '../../../machines/local-member/status.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { StatusReport, WaitReport } from '../../../machines/status-report.ts';
 import { reportedWarnings, warningsOfKind } from '../../../machines/status-warning.ts';
-import { isUnknown, observed, unknown } from '../../../machines/verdict.ts';
+import { isUnknown, observed, unknown, type Verdicts } from '../../../machines/verdict.ts';
 import { whyNoStatus } from '../../adapters/etcd/probes/failed-check.ts';
+import { isBackupHealthy } from '../../cluster/backup/reports/backup-verdict.ts';
 import { snapshotWarnings } from '../../cluster/backup/reports/snapshot-status.ts';
 import { type BackupPart, failedPart } from '../../cluster/backup-only/failed-part.ts';
 import { checkWarning, nothingToDo } from '../reports/health.ts';
@@ -40,7 +41,9 @@ export function backupOnlyStatus(snapshot: NodeSnapshot, inputs: BackupOnlyInput
   const waitingFor = sourceWait(context);
   const ofBackup = warningsOfKind('backup', snapshotWarnings(report.snapshots));
   const { warnings, warningKinds } = reportedWarnings([...ofBackup, ...inputs.warnings]);
-  const idleStep = warnings.length === 0 ? nothingToDo : `${checkWarning}: ${warnings[0]}`;
+  const awaited = awaitedStep({ etcd, backup });
+  const idleStep =
+    warnings.length === 0 ? (awaited ?? nothingToDo) : `${checkWarning}: ${warnings[0]}`;
   return {
     ...report,
     backupOnly: { endpoints: context.settings.sourceEndpoints ?? [] },
@@ -61,8 +64,18 @@ export function backupOnlyStatus(snapshot: NodeSnapshot, inputs: BackupOnlyInput
     warnings,
     warningKinds,
     next: waitingFor === null ? idleStep : `wait: ${waitingFor.sentence}`,
-    nextAction: null,
+    nextAction: waitingFor === null && warnings.length === 0 ? awaited : null,
   };
+}
+
+/** Covers the reasons why `healthOf` does not call the backup healthy although nothing failed. */
+function awaitedStep({ etcd, backup }: Pick<Verdicts, 'etcd' | 'backup'>): string | null {
+  const [unchecked] = [etcd, backup].filter(isUnknown);
+  if (unchecked !== undefined) return `wait: ${unchecked.error}`;
+  if (isBackupHealthy(backup)) return null;
+  return backup?.state === 'unhealthy'
+    ? 'wait for the backup to become healthy. "e2d status --verbose" has the details'
+    : 'wait for the first snapshot to be stored';
 }
 
 /** The errors of the other parts come with their own remedy. */

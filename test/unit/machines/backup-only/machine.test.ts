@@ -68,3 +68,14 @@ test('status names a backup store that does not answer at the start, and no loca
   expect(report.verdicts?.backup).toMatchObject({ error: expect.stringContaining('backup store') });
   expect(JSON.stringify(report)).not.toContain('not running');
 });
+
+test('status says what it waits for until the backup is healthy', () => {
+  const { next } = backupOnlyStatus(connectingBackup().snapshot, inputs);
+  expect(next).toBe('wait: e2d is waiting for the backup store to answer');
+  const nextWith = (restorableRevision: number | null) => {
+    const backupHealth = { behindMs: 0, limitMs: 1_000, checkedAgoMs: 0, restorableRevision };
+    return backupOnlyStatus(following().snapshot, { ...inputs, backupHealth }).next;
+  };
+  expect(nextWith(null)).toBe('wait for the first snapshot to be stored');
+  expect(nextWith(9)).toBe('nothing to do');
+});
