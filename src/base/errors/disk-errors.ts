@@ -1,3 +1,4 @@
+import { inodeRemedy } from '../files/inodes.ts';
 import { E2dError, textOf } from './e2d-error.ts';
 import { say } from './say.ts';
 
@@ -48,7 +49,7 @@ export function explainDiskError(thrown: unknown, directory?: string): unknown {
   const where = path === undefined && directory !== undefined ? ` in ${directory}` : '';
   return new E2dError(`Cannot read or write a file${where}: ${textOf(thrown)}.`, {
     code: 'E2D_DISK',
-    remedy,
+    remedy: (code === 'ENOSPC' && path !== undefined && inodeRemedy(path)) || remedy,
     cause: thrown,
   });
 }

@@ -8,6 +8,7 @@ import { defaultControlPort } from '../../base/config/control-config.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { truncateText } from '../../base/errors/sanitize.ts';
 import { say } from '../../base/errors/say.ts';
+import { inodeRemedy } from '../../base/files/inodes.ts';
 import type { LaunchPlan } from '../../cluster/local-member/host.ts';
 import type { RestoreReceipt } from '../../cluster/restore/receipt.ts';
 import { toWireRequest } from '../../node/admin-api/wire-request.ts';
@@ -61,7 +62,7 @@ export async function askNode(
   const wireRequest = order === undefined ? request : { ...request, order: toWireRequest(order) };
   const line =
     typeof node === 'string'
-      ? await askLocal(node).catch((problem) => explainForBackup(node, problem))
+      ? await askLocal(node).catch((problem) => explainAbsence(node, problem))
       : await askRemote(node);
   const answer = parse(line, target, request);
   if ('error' in answer) throw refusedError(answer.error);
@@ -96,7 +97,14 @@ export async function askNode(
   }
 }
 
-async function explainForBackup(socketPath: string, problem: unknown): Promise<never> {
+async function explainAbsence(socketPath: string, problem: unknown): Promise<never> {
+  const isAbsent = problem instanceof E2dError && problem.code === 'E2D_NOT_RUNNING';
+  const inodes = isAbsent ? inodeRemedy(dirname(socketPath)) : null;
+  if (isAbsent && inodes !== null) {
+    const remedy = `${inodes} e2d may be running without its socket until then.`;
+    const { message, code, cause } = problem;
+    throw new E2dError(message, { code, remedy, cause });
+  }
   if (!(problem instanceof NoSocketError)) throw problem;
   const { backupNotRunningError } = await import('../backup/not-running.ts');
   throw (await backupNotRunningError(dirname(socketPath), problem.cause)) ?? problem;

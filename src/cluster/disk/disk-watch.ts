@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { neededFreeBytes } from '../../../machines/defrag/disk-space.ts';
-import { mebibytes } from '../../../machines/phrases.ts';
+import { capitalize, mebibytes } from '../../../machines/phrases.ts';
 import { databaseBytesIn } from '../../adapters/etcd/data-dir/database-size.ts';
 import { databaseSyncer } from '../../adapters/etcd/data-dir/database-sync.ts';
 import { leftoverRemover } from '../../adapters/etcd/data-dir/defrag-leftovers.ts';
@@ -11,6 +11,7 @@ import { deadline } from '../../base/clock/deadline.ts';
 import { startPolling } from '../../base/clock/polling.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
 import { say } from '../../base/errors/say.ts';
+import { inodeShortage } from '../../base/files/inodes.ts';
 import type { Log } from '../../base/log/create-log.ts';
 import { throttledLogger } from '../../base/log/throttled-logger.ts';
 import { freeBytesIn } from '../../base/preflight/free-space.ts';
@@ -25,13 +26,16 @@ const checksPerWalCheck = 5;
 /** Measures the free space on etcd's disks, and cleans up and syncs after a defragmentation. */
 export class DiskWatch {
   readonly #dataDir: string;
+  readonly #stateDir: string;
   readonly #hiddenData: HiddenDataWatch;
   #freeBytes: number | null = null;
   #databaseBytes = 0;
   #walWarning: string | null = null;
+  #inodeWarning: string | null = null;
   #syncDatabase: (() => Promise<void>) | null = null;
 
-  constructor(dataDir: string, hiddenData: HiddenDataWatch) {
+  constructor(dataDir: string, hiddenData: HiddenDataWatch, stateDir = dataDir) {
+    this.#stateDir = stateDir;
     this.#dataDir = dataDir;
     this.#hiddenData = hiddenData;
   }
@@ -48,7 +52,7 @@ export class DiskWatch {
 
   /** Warnings for `e2d status`. */
   warnings(): readonly string[] {
-    return this.#walWarning === null ? [] : [this.#walWarning];
+    return [this.#inodeWarning, this.#walWarning].filter((warning) => warning !== null);
   }
 
   /** Syncs a replaced database in the background, without waiting for the next check. */
@@ -81,6 +85,8 @@ export class DiskWatch {
         warnOnce(`Cannot remove the files of a failed defragmentation: ${textOf(error)}.`);
       }
       this.#freeBytes = await this.#measure();
+      this.#inodeWarning = await this.#checkInodes();
+      if (this.#inodeWarning !== null) warnOnce(`${capitalize(this.#inodeWarning)}.`);
       if (checks++ % checksPerWalCheck === 0) {
         this.#walWarning = await this.#checkWalDisk().catch(() => null);
       }
@@ -94,6 +100,14 @@ export class DiskWatch {
         await Promise.race([this.#hiddenData.check(), once(deadline(lastCheckMs), 'abort')]);
       },
     };
+  }
+
+  async #checkInodes(): Promise<string | null> {
+    return (
+      (await inodeShortage(this.#dataDir)) ??
+      (await inodeShortage(this.#stateDir)) ??
+      inodeShortage(join(this.#dataDir, 'member', 'wal'))
+    );
   }
 
   async #checkWalDisk(): Promise<string | null> {

@@ -54,7 +54,7 @@ export function realDiskHost(config: NodeConfig, deps: DiskHostDeps) {
   return {
     // Files that a mount hides still exist, and have their own warning.
     lacksFiles: async () => (await areMissing()) && (await deps.hiddenData.check()) === null,
-    disk: new DiskWatch(dataDir, deps.hiddenData),
+    disk: new DiskWatch(dataDir, deps.hiddenData, stateDir),
     dispute: disputeFile(stateDir),
     async ensureDirectories() {
       await ensureDataDir(dataDir);

@@ -7,6 +7,7 @@ import { explainDiskError } from '../../base/errors/disk-errors.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { writeFileAtomically } from '../../base/files/atomic-file.ts';
 import { isKnownToExist } from '../../base/files/exists.ts';
+import { inodeShortage } from '../../base/files/inodes.ts';
 import type { Log } from '../../base/log/create-log.ts';
 
 /** The `--state-dir` of e2d-backup.service. */
@@ -52,7 +53,10 @@ export function watchStateDir(stateDir: string, { clock, log, context }: WatchDe
     const { backup, changes } = context();
     const isSuspect = changes?.followed?.isStuck || changes?.fault || backup.proofFault;
     const failure = isSuspect ? await markBackupStateDir(stateDir).catch(textOf) : undefined;
-    warning = failure ? `e2d cannot write to its state directory ${stateDir}: ${failure}` : null;
+    const unwritable = failure
+      ? `e2d cannot write to its state directory ${stateDir}: ${failure}`
+      : null;
+    warning = (await inodeShortage(stateDir)) ?? unwritable;
     if (warning !== null && before === null) log.warn({ rule: 'S19' }, `${warning}.`);
     return checkEveryMs;
   };

@@ -16,7 +16,7 @@ rootTest(
     onTestFinished(() => cluster.destroy());
     const node = cluster.node(0);
     mkdirSync(node.dataDir, { recursive: true });
-    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=200m', 'tmpfs', node.dataDir]);
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=200m,nr_inodes=500', 'tmpfs', node.dataDir]);
     onTestFinished(() => {
       node.destroy();
       execFileSync('umount', ['--lazy', node.dataDir]);
@@ -47,6 +47,24 @@ rootTest(
     await expect.poll(warnings).toMatch(/no space/);
     rmSync(ballast);
     await cluster.isHealthy();
+
+    mkdirSync(ballast);
+    let files = 0;
+    const useAllInodes = () => {
+      for (;;) writeFileSync(join(ballast, `${files++}`), '');
+    };
+    await node.isSettled();
+    expect(useAllInodes).toThrow(/ENOSPC/);
+    await expect.poll(warnings).toMatch(/run out of inodes/);
+    await node.killBoth();
+    expect(useAllInodes).toThrow(/ENOSPC/);
+    expect((await node.run('status')).stderr).toMatch(/run out of inodes/);
+    const restartedAt = node.log.length;
+    node.start();
+    await node.hasLogged(/run out of inodes/, 20_000, restartedAt);
+    rmSync(ballast, { recursive: true });
+    await cluster.isHealthy();
+    await expect.poll(warnings).not.toMatch(/(^|,)the disk of/);
   },
 );
 

@@ -42,6 +42,9 @@ export function fileStoreError(error: unknown, place: string, doing: string): E2
 /** Returns a more specific remedy than the default, or null. */
 function remedyOf(error: unknown, place: string): string | null {
   if (codeOf(error) === 'EROFS') return readOnlyRemedy;
+  if (codeOf(error) === 'ENOSPC') {
+    return 'Free space, or keep fewer snapshots. If the disk has space, check its inodes with "df -i".';
+  }
   return isForbidden(error) ? ownershipRemedy(place) : null;
 }
 
