@@ -39,6 +39,8 @@ export interface OwnProbe {
   readonly databaseBytes?: number;
   /** The members' large databases are being hashed, which delays their answers (S36). */
   readonly isComparing?: true;
+  /** The path of the database, while etcd waits for another process to unlock it. */
+  readonly lockedDatabase?: string;
   /** This node's cloud location, if the cloud reported it only after e2d started. */
   readonly place?: MachinePlacement;
 }

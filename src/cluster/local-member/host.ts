@@ -75,6 +75,8 @@ export interface EtcdHost extends JoinHost, RunsHost {
   launchEtcd(launch: EtcdLaunch, name: string, signal: AbortSignal): Promise<EtcdProcess>;
   /** Checks an unresponsive etcd process for signs of life. */
   processActivity(pid: number): Promise<ProcessActivity>;
+  /** Returns the database whose lock etcd waits for. Absent on a host without real processes. */
+  lockedDatabase?(pid: number): string | null;
 }
 
 /** A launch as the node's configuration and the cluster's settings define it. */

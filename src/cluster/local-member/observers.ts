@@ -27,17 +27,20 @@ import type { Observers } from '../shared/effects.ts';
 import { probeTiming } from '../shared/probe-timing.ts';
 import { knownPlace, type NodeResources } from '../shared/resources.ts';
 import { dataVerdicts } from './data-verdict.ts';
+import type { EtcdHost } from './host.ts';
 
-export function memberObservers(resources: NodeResources<ReadOnlyDiskHost & ReadOnlySnapshotHost>) {
+type Resources = NodeResources<
+  ReadOnlyDiskHost & ReadOnlySnapshotHost & Pick<EtcdHost, 'lockedDatabase'>
+>;
+
+export function memberObservers(resources: Resources) {
   return {
     observeEtcd: () => observeEtcd(resources),
     watchEtcd: ({ pid }) => watchEtcd(resources, pid),
   } satisfies Partial<Observers>;
 }
 
-function observeEtcd(
-  resources: NodeResources<ReadOnlyDiskHost & ReadOnlySnapshotHost>,
-): Observable<NodeEvent> {
+function observeEtcd(resources: Resources): Observable<NodeEvent> {
   const stopped = new AbortController();
   const dataVerdictFor = dataVerdicts(resources, stopped.signal);
   const { own: localEtcd, config, scheduler, probeNow$: now$ } = resources;
@@ -64,7 +67,12 @@ function observeEtcd(
     map(({ atMs, probe }) => ({
       type: 'etcd.probed',
       atMs,
-      probe: { ...probe, ...dataVerdictFor(probe), ...hostFacts(resources) },
+      probe: {
+        ...probe,
+        ...dataVerdictFor(probe),
+        ...hostFacts(resources),
+        ...lockFacts(probe, resources),
+      },
     })),
   );
 }
@@ -98,10 +106,13 @@ function withDatabaseSize(probe: OwnProbe, { disk }: ReadOnlyDiskHost): OwnProbe
   return databaseBytes === 0 ? probe : { ...probe, databaseBytes };
 }
 
+function lockFacts({ status }: OwnProbe, { etcd, host }: Resources): Partial<OwnProbe> {
+  const lockedDatabase = etcd && 'code' in status && host.lockedDatabase?.(etcd.pid);
+  return lockedDatabase ? { lockedDatabase } : {};
+}
+
 /** The fields of a probe that come from the host and not from etcd. */
-function hostFacts(
-  resources: NodeResources<ReadOnlyDiskHost & ReadOnlySnapshotHost>,
-): Partial<OwnProbe> {
+function hostFacts(resources: Resources): Partial<OwnProbe> {
   const scheduledAtMs = resources.host.snapshots?.scheduledAtMs() ?? null;
   const aliveRecordsDue = resources.host.snapshots?.aliveRecordsDue();
   const missingSnapshotId = resources.host.snapshots?.missingSnapshotId();
@@ -118,10 +129,7 @@ function hostFacts(
   };
 }
 
-function watchEtcd(
-  resources: NodeResources<ReadOnlyDiskHost & ReadOnlySnapshotHost>,
-  pid: number,
-): Observable<NodeEvent> {
+function watchEtcd(resources: Resources, pid: number): Observable<NodeEvent> {
   const { etcd, clock } = resources;
   if (pid === 0) return NEVER;
   if (etcd?.pid !== pid)

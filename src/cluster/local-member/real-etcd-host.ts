@@ -15,6 +15,7 @@ import {
 import { configuredFlags } from '../../adapters/etcd/flags/configured-flags.ts';
 import { etcdEnvironment } from '../../adapters/etcd/flags/etcd-environment.ts';
 import { adoptEtcd } from '../../adapters/etcd/process/adopt.ts';
+import { lockedDatabaseOf } from '../../adapters/etcd/process/database-lock.ts';
 import type { EtcdProcess } from '../../adapters/etcd/process/etcd-process.ts';
 import { type EtcdCommand, launchEtcd } from '../../adapters/etcd/process/launch.ts';
 import { conditionOf, respondsTo } from '../../adapters/etcd/process/process-condition.ts';
@@ -77,6 +78,7 @@ export function realEtcdHost(deps: EtcdHostDeps) {
     runningFlags: () => deps.legacy.runningFlags,
     adoptEtcd: (name) => adopt(deps, name),
     launchEtcd: (launch, name, signal) => start(deps, launch, name, signal),
+    lockedDatabase: lockedDatabaseOf,
     async processActivity(pid) {
       const [condition, responds, serves, missing] = await Promise.all([
         conditionOf(pid),

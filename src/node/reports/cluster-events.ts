@@ -48,6 +48,7 @@ import { shutdownLogEvents } from '../../cluster/shutdown/shutdown-log-events.ts
 import { tlsMigrationBlocker, tlsProgress } from '../../cluster/tls-migration/report.ts';
 import { busyEvents } from './busy-etcd.ts';
 import { degradedMemberWarnings } from './degraded-members.ts';
+import { lockedDatabaseWait } from './locked-database.ts';
 import { describeOtherNodes } from './lost-quorum.ts';
 import { memberEvents } from './member-events.ts';
 import { pauseEvents } from './pause.ts';
@@ -109,6 +110,7 @@ function quorumEvents(): (step: Step) => readonly LogEvent[] {
   let reported: 'quorum.lost' | 'etcd.silent' | null = null;
   /** Set once this e2d has seen quorum. Only then does it know when quorum was lost. */
   let hadQuorum = false;
+  let lock: string | undefined;
   const progressOf = busyEvents(electionMs);
   return ({ atMs, snapshot }) => {
     const { context } = snapshot;
@@ -117,6 +119,10 @@ function quorumEvents(): (step: Step) => readonly LogEvent[] {
       const isDefragmenting = snapshot.matches({ active: { running: { space: 'defragmenting' } } });
       if (isDefragmenting && context.identity.requiredSize === 1) return [];
       lostAtMs ??= atMs;
+      const lockBefore = lock;
+      lock = lockedDatabaseWait(snapshot)?.sentence;
+      // A slow etcd reaches the lock only after its silence was reported.
+      if (lock !== undefined && lockBefore === undefined) reported = null;
       if (reported === 'quorum.lost' || atMs - lostAtMs < electionMs) return [];
       const progress = progressOf(snapshot, { atMs, waitedMs: atMs - lostAtMs });
       if (progress !== null) return progress;
@@ -124,7 +130,12 @@ function quorumEvents(): (step: Step) => readonly LogEvent[] {
       if (peersWithQuorum.length === 0) {
         reported = 'quorum.lost';
         return [
-          { level: 'error', news: reported, rule: 'S10', sentence: quorumLossMessage(snapshot) },
+          {
+            level: 'error',
+            news: reported,
+            rule: 'S10',
+            sentence: lock ?? quorumLossMessage(snapshot),
+          },
         ];
       }
       if (reported !== null) return [];
@@ -133,7 +144,7 @@ function quorumEvents(): (step: Step) => readonly LogEvent[] {
         {
           level: 'warn',
           news: reported,
-          sentence: unresponsiveEtcdMessage(context, peersWithQuorum),
+          sentence: lock ?? unresponsiveEtcdMessage(context, peersWithQuorum),
         },
       ];
     }

@@ -22,6 +22,7 @@ import {
   type SuggestedCommand,
 } from '../../../machines/suggested-command.ts';
 import { liveDataFullReport } from '../../cluster/defrag/database-log-events.ts';
+import { lockedDatabaseWait } from './locked-database.ts';
 import { quorumWait } from './lost-quorum.ts';
 import { rivalWarning } from './rival-warning.ts';
 import { splitWait } from './split.ts';
@@ -64,7 +65,8 @@ function waitBeforeQuorum(snapshot: NodeSnapshot): WaitReport | null {
     refusedChangeWait(snapshot) ??
     failedChangeWait(snapshot) ??
     foreignEtcdWait(snapshot) ??
-    splitWait(snapshot.context)
+    splitWait(snapshot.context) ??
+    lockedDatabaseWait(snapshot)
   );
 }
 

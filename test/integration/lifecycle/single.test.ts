@@ -1,4 +1,7 @@
+import { execFileSync } from 'node:child_process';
+import { open } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { lockedDatabaseOf } from '../../../src/adapters/etcd/process/database-lock.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import {
   type ClusterMonitors,
@@ -71,6 +74,23 @@ describe('a single node', () => {
     expect(await node.stop()).toEqual({ code: 0, signal: null });
     expect(node.etcdPids).toEqual([]);
     node.start();
+    await expectUnchanged();
+  });
+
+  test('names a lock on its database, and starts once that is released', async () => {
+    expect(lockedDatabaseOf(node.etcdPid)).toBeNull();
+    await node.killBoth();
+    const path = `${node.dataDir}/member/snap/db`;
+    const database = await open(path);
+    try {
+      // The lock belongs to the open file, so it outlives flock.
+      execFileSync('flock', ['--wait', '30', '0'], { stdio: [database.fd] });
+      node.start();
+      await node.hasLogged(/another process has locked its database/, 30_000);
+      expect((await node.report()).waitingFor?.sentence).toContain(`locked its database ${path}`);
+    } finally {
+      await database.close();
+    }
     await expectUnchanged();
   });
 });
