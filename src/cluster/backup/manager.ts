@@ -180,7 +180,7 @@ export class StoreManager implements SnapshotManager {
 
   warnings(): readonly StatusWarning[] {
     return [
-      ...warningsOfKind('backup', this.#disputes.warnings),
+      ...warningsOfKind('backup', this.#disputes.warnings(this.#opened?.catalogue.lastListing)),
       ...this.#watch.warnings(),
       ...warningsOfKind('backup-store', [this.#waits.warning()]),
       ...warningsOfKind('backup', [this.#reader.warning()]),

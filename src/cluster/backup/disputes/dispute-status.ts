@@ -16,21 +16,27 @@ type DisputeReport = Pick<BackupHealthReport, 'damagedMembers' | 'isDisputed'>;
 
 /** S38: what each node reports, from its latest listing. */
 export class DisputeStatus {
-  warnings: readonly string[] = [];
   readonly #verdicts: MemberVerdicts;
   #listing: Listing | undefined;
   #logged: readonly string[] = [];
-  #lineage: string | null = null;
+  #context: NodeContext | undefined;
+  #warnings: readonly string[] = [];
   #disputeWarning: string | null = null;
 
   constructor(verdicts: MemberVerdicts) {
     this.#verdicts = verdicts;
   }
 
+  /** A listing may have arrived since the last step of the chart. */
+  warnings(listing: Listing | undefined): readonly string[] {
+    if (this.#context !== undefined) this.check(this.#context, listing);
+    return this.#warnings;
+  }
+
   logEvents(context: NodeContext, listing: Listing | undefined): readonly LogEvent[] {
     this.check(context, listing);
-    const added = this.warnings.filter((warning) => !this.#logged.includes(warning));
-    this.#logged = this.warnings;
+    const added = this.#warnings.filter((warning) => !this.#logged.includes(warning));
+    this.#logged = this.#warnings;
     return added.map((sentence) => ({
       level: 'warn',
       news: 'backup.contradicted',
@@ -41,20 +47,21 @@ export class DisputeStatus {
 
   check(context: NodeContext, listing = this.#listing): DisputeReport {
     const { lineage, clusterId } = context.identity;
-    if (listing !== this.#listing || lineage !== this.#lineage) {
-      [this.#listing, this.#lineage] = [listing, lineage];
+    const isNew = listing !== this.#listing || lineage !== this.#context?.identity.lineage;
+    [this.#listing, this.#context] = [listing, context];
+    if (isNew) {
       this.#verdicts.note(listing);
       const dispute = openDispute(listing?.entries ?? [], lineage ?? '');
       this.#disputeWarning = dispute ? disputeWarning(dispute.since.id, dispute) : null;
     }
     // No replacement is advised during a dispute: that member may have the only intact data.
     if (this.#disputeWarning !== null) {
-      this.warnings = [this.#disputeWarning];
+      this.#warnings = [this.#disputeWarning];
       return { isDisputed: true };
     }
     const members = context.observation?.members ?? [];
     const names = this.#verdicts.damagedAmong(clusterId, members).map(memberName);
-    this.warnings = names.map((name) => damageWarning(name, !isBackupOnly(context)));
+    this.#warnings = names.map((name) => damageWarning(name, !isBackupOnly(context)));
     return names.length > 0 ? { damagedMembers: names } : {};
   }
 }
