@@ -48,7 +48,7 @@ export function planLatestUnlessRolledBack(contents: StoreContents, requester: R
   for (const rollback of rollbacks.slice(0, maxOffered)) {
     const targets = targetsOf(rollback, contents, requester);
     if ('kind' in targets) return targets;
-    points.push(...targets);
+    for (const target of targets) points.push(target);
   }
   const revisions = new Set(rollbacks.slice(0, maxOffered).map(({ revision }) => revision));
   const why =
