@@ -21,6 +21,19 @@ export const undoneRestoreGuards: readonly Guard[] = [
     },
   },
   {
+    id: 'S35-rollback-pending',
+    rule: 'S35',
+    guard: 'a node that has agreed to a rollback writes no alive record',
+    prevents: 'The record of a slow rollback is cancelled before it takes effect.',
+    file: 'machines/backup/recording-alive.ts',
+    find: 'if (isBoundByRollback(identity)) return false;',
+    without: 'isBoundByRollback(identity);',
+    caughtBy: {
+      file: 'test/unit/machines/backup/recording-alive.test.ts',
+      test: 'a cluster records nothing if it',
+    },
+  },
+  {
     id: 'S35-rollback-asks',
     rule: 'S35',
     guard: 'a restore that finds only the record of a rollback asks',

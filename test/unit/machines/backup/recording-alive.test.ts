@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { aliveRecordIsDue } from '../../../../machines/backup/recording-alive.ts';
 import { aliveProbe, seesCopy } from '../../../support/backup-walks.ts';
+import { plan } from '../../../support/bound-to-go-back.ts';
 import { peer } from '../../../support/builders.ts';
 
 test('S33: a cluster with quorum records that it is alive, once for each read of the store', () => {
@@ -30,6 +31,10 @@ test.each([
   [
     'has yet to claim its shutdown record (S29)',
     () => ({ shutdownCheck: { kind: 'unreachable' } }),
+  ],
+  [
+    'has agreed to a rollback (S35)',
+    (c) => ({ identity: { ...c.identity, plan: { stage: 'acknowledged', plan } } }),
   ],
   ['may step down for a successor (S15)', () => ({ peers: [successor] })],
 ])('S33: a cluster records nothing if it %s', (_, change) => {
