@@ -94,6 +94,16 @@ export const disputeGuards: readonly Guard[] = [
     caughtBy: { file, test: 'until an operator accepts' },
   },
   {
+    id: 'S38-last-member',
+    rule: 'S38',
+    guard: 'known damage is never taken for a revert',
+    prevents: 'A cluster that shrinks to its damaged member gets a healthy backup.',
+    file: 'src/cluster/backup/disputes/snapshot-judge.ts',
+    find: 'hearing?.wasDamaged === true',
+    without: 'false',
+    caughtBy: { file, test: 'only the damaged member is left' },
+  },
+  {
     id: 'S38-copies',
     rule: 'S38',
     guard: 'members that joined during a dispute do not settle it',

@@ -31,6 +31,8 @@ interface Question extends Objection {
 export interface Hearing extends Poll {
   /** The member had a lower revision than the backup. It may have passed it since. */
   readonly wasBehind: boolean;
+  /** A majority has outvoted it before, and it is backed up only because no other is left. */
+  readonly wasDamaged?: boolean;
 }
 
 /** S38: asks the other members on behalf of the change log and of every snapshot. */
@@ -111,7 +113,8 @@ export class Arbiter {
     const seat = await seatOf(endpoint, signal);
     const known = this.heard(endpoint, end);
     const poll = known ?? (await this.#poll({ ...objection, endpoint }, seat));
-    const hearing = { ...poll, wasBehind: wasBehind || known?.wasBehind === true };
+    const wasDamaged = this.verdicts.damagedIn(seat).includes(seat.memberId);
+    const hearing = { ...poll, wasDamaged, wasBehind: wasBehind || known?.wasBehind === true };
     this.#last = { url: endpoint.url, hash: end.verified.hash, hearing };
     const damaged = damagedIn(hearing, open);
     await this.verdicts.record(damaged, { ...seat, isDamaged: true, signal });

@@ -3,7 +3,7 @@ import { votersOf } from '../../../../machines/quorum.ts';
 import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../../adapters/etcd/client/endpoint-pool.ts';
 
-const answerTimeoutMs = 3_000;
+const answerTimeoutMs = 5_000;
 
 /** How a backup writer reaches the members that it does not read from. */
 export interface OtherMembers {

@@ -63,9 +63,7 @@ export class Review {
     const { endpoint, signal } = writer;
     await endpoint.linearizableRead({ signal });
     const seat = await seatOf(endpoint, signal);
-    const damaged = verdicts.damaged
-      .filter(({ clusterId }) => clusterId === seat.clusterId)
-      .map(({ memberId }) => memberId);
+    const damaged = verdicts.damagedIn(seat);
     const removed = damaged.filter((id) => !seat.voters.some((voter) => voter.id === id));
     await verdicts.record(removed, { ...seat, isDamaged: false, signal });
     await withOtherVoters(otherMembers, { ...seat, signal }, async (others) => {

@@ -39,9 +39,11 @@ export async function judgeSnapshot(
   const hearing = await member?.arbiter.ask({ ...objection, endpoint: member.endpoint });
   const all = snapshotsOfCluster(entries, newest.lineage).map(({ record }) => record);
   const wasBehind = isLower || hearing?.wasBehind === true || isBehind(position, newest);
+  // Known damage explains the difference without a revert.
+  const wasDamaged = hearing?.wasDamaged === true;
   const evidence = {
-    isBehind: wasBehind,
-    isRevertRuledOut,
+    isBehind: wasBehind && !wasDamaged,
+    isRevertRuledOut: isRevertRuledOut || wasDamaged,
     // Without a difference in the digests, the change log has found one in the changes themselves.
     hasOtherChanges:
       wasBehind || !hasOtherKeys || (await hasOtherChanges(keys, { end, history, all }, source)),

@@ -26,6 +26,10 @@ export class MemberVerdicts {
     return this.#latest.filter(({ isDamaged }) => isDamaged);
   }
 
+  damagedIn({ clusterId }: { readonly clusterId: ClusterId }): readonly MemberId[] {
+    return this.damaged.filter((one) => one.clusterId === clusterId).map((one) => one.memberId);
+  }
+
   damagedAmong(clusterId: ClusterId | null, members: readonly Member[]): readonly Member[] {
     return damagedMembers(this.#latest, clusterId, members);
   }

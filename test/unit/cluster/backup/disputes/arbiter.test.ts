@@ -103,7 +103,7 @@ async function backedUp(size: number) {
   await first.manager.storeReceived(signal);
   const entries = async () => (await catalogue.list({ signal })).entries.filter(isE2dEntry);
   return {
-    ...{ objects, etcds, clusterIds, writerAt, entries },
+    ...{ objects, etcds, members, clusterIds, writerAt, entries },
     set(...histories: string[][]) {
       for (const [at, writes] of histories.entries()) etcds[at].writes = [...writes];
     },
@@ -204,6 +204,15 @@ test('S28: a dispute ends when all members confirm the new history', async () =>
   clusterIds.fill('c1');
   await writer.review();
   await expect.poll(outcome, patience).toEqual({ ...disputed, asks: false });
+});
+
+test.each(contradictions)('S38: only the damaged member is left: %j', async (writes) => {
+  const { set, members, writerAt, outcome } = await backedUp(3);
+  set(stored, writes);
+  await writerAt(1).take();
+  members.splice(0, 3, members[1]);
+  await writerAt(1).take();
+  expect(await outcome()).toEqual({ ...disputed, verdicts: ['1/1-damaged'] });
 });
 
 test('S38: copies do not confirm a disputed history', () => {
