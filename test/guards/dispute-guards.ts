@@ -56,12 +56,12 @@ export const disputeGuards: readonly Guard[] = [
   {
     id: 'S38-running',
     rule: 'S38',
-    guard: 'different changes show no revert while etcd has kept running',
+    guard: 'different changes show no revert if one is ruled out',
     prevents: 'Damage on a single node counts as a revert.',
     file: 'machines/backup/disputes.ts',
     find: ' && !isRevertRuledOut',
     without: '',
-    caughtBy: { file, test: 'without other members' },
+    caughtBy: { file, test: 'only the damaged member is left' },
   },
   {
     id: 'S38-same-changes',

@@ -102,7 +102,10 @@ export const writerGuards: readonly Guard[] = [
     file: 'src/cluster/backup/snapshots/snapshot-scan.ts',
     find: 'contradicts(keys, storedEnd)',
     without: 'false',
-    caughtBy: { file, test: 'a snapshot is due at the position' },
+    caughtBy: {
+      file: 'test/unit/cluster/backup/disputes/arbiter.test.ts',
+      test: 'without other members',
+    },
   },
   {
     id: 'S35-sealed-name',
