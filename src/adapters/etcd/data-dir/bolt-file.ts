@@ -3,6 +3,7 @@ import { nullIfMissing } from '../../../base/files/missing.ts';
 import { elementBytes, leafFlag, pageHeaderBytes } from './bolt-layout.ts';
 
 const magic = 0xed0cdaed;
+const formatVersion = 2;
 const metaBytes = 64;
 const pageSizes = [4096, 1024, 2048, 8192, 16384, 32768, 65536];
 /** Includes both meta pages at any page size. */
@@ -70,7 +71,7 @@ export function newestMetaIn(head: Buffer): Meta | null {
 function metaAt(head: Buffer, offset: number): Meta | null {
   const meta = head.subarray(offset + pageHeaderBytes);
   if (meta.length < metaBytes) return null;
-  if (meta.readUInt32LE(0) !== magic || meta.readUInt32LE(4) !== 2) return null;
+  if (meta.readUInt32LE(0) !== magic || meta.readUInt32LE(4) !== formatVersion) return null;
   if (meta.readBigUInt64LE(56) !== fnv1a(meta.subarray(0, 56))) return null;
   const found = {
     pageSize: meta.readUInt32LE(8),
@@ -80,6 +81,20 @@ function metaAt(head: Buffer, offset: number): Meta | null {
   };
   // Anyone can compute a valid checksum, so the values still need validation.
   return pageSizes.includes(found.pageSize) && found.rootPage < found.pageCount ? found : null;
+}
+
+/** Encodes the part of a meta page that follows the page header. */
+export function encodeMeta(meta: Meta, freelistPage: number): Buffer {
+  const bytes = Buffer.alloc(metaBytes);
+  bytes.writeUInt32LE(magic, 0);
+  bytes.writeUInt32LE(formatVersion, 4);
+  bytes.writeUInt32LE(meta.pageSize, 8);
+  bytes.writeBigUInt64LE(BigInt(meta.rootPage), 16);
+  bytes.writeBigUInt64LE(BigInt(freelistPage), 32);
+  bytes.writeBigUInt64LE(BigInt(meta.pageCount), 40);
+  bytes.writeBigUInt64LE(meta.transaction, 48);
+  bytes.writeBigUInt64LE(fnv1a(bytes.subarray(0, 56)), 56);
+  return bytes;
 }
 
 /** Returns the bucket names in the root page if it is a single leaf, or else null. */

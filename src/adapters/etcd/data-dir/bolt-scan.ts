@@ -1,7 +1,14 @@
 import { readSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import type { Meta } from './bolt-file.ts';
-import { branchFlag, elementBytes, leafFlag, pageHeaderBytes } from './bolt-layout.ts';
+import {
+  branchFlag,
+  bucketFlag,
+  elementBytes,
+  leafFlag,
+  maxDepth,
+  pageHeaderBytes,
+} from './bolt-layout.ts';
 import { InvalidDatabase } from './bolt-tree.ts';
 
 /** Small enough to stay in the CPU's cache between the read and the parsing. */
@@ -18,6 +25,7 @@ export interface ScannedEntry {
   keyStart: number;
   valueStart: number;
   valueEnd: number;
+  isBucket: boolean;
   /** The position of its leaf in key order. Within a leaf, entries arrive in key order. */
   leaf: number;
 }
@@ -53,13 +61,46 @@ export class BoltScan {
 
   /** Reads the bucket with this value in its parent. Rejects with `InvalidDatabase`. */
   async bucket(value: Uint8Array, onEntry: (entry: ScannedEntry) => void): Promise<void> {
-    const view = new DataView(value.buffer, value.byteOffset, value.length);
-    if (value.length < pageHeaderBytes) throw new InvalidDatabase('a bucket has no header');
-    const root = idAt(view, 0);
-    // A small bucket is stored inline, and its root is 0.
-    if (root !== 0) return this.tree(root, onEntry);
-    const page = { view, start: pageHeaderBytes, end: value.length, id: this.#meta.rootPage };
-    readLeaf(page, 0, onEntry);
+    const root = this.#rootOf(value);
+    if (typeof root === 'number') return this.tree(root, onEntry);
+    readLeaf(root, 0, onEntry);
+  }
+
+  /**
+   * Yields the leaves of a bucket in key order. Each is valid until the next read. The caller must
+   * pause now and then. Throws `InvalidDatabase`.
+   */
+  *leaves(bucket: Uint8Array): Generator<ScannedPage> {
+    const root = this.#rootOf(bucket);
+    if (typeof root === 'number') yield* this.#leavesBelow([root], 0);
+    else yield root;
+  }
+
+  *#leavesBelow(ids: readonly number[], depth: number): Generator<ScannedPage> {
+    const order = this.#ranked(ids);
+    for (let at = 0; at < order.length; at += 1) {
+      const page = this.#page(order, at);
+      if (depth > maxDepth) throw invalidPage(page.id);
+      if (page.view.getUint16(page.start + 8, true) !== branchFlag) yield page;
+      else yield* this.#leavesBelow(readBranch(page), depth + 1);
+    }
+  }
+
+  /** Returns the id of a bucket's root page, or the page itself if it is stored inline. */
+  #rootOf(bucket: Uint8Array): number | ScannedPage {
+    const view = new DataView(bucket.buffer, bucket.byteOffset, bucket.length);
+    if (bucket.length < pageHeaderBytes) throw new InvalidDatabase('a bucket has no header');
+    const inline = { view, start: pageHeaderBytes, end: bucket.length, id: this.#meta.rootPage };
+    return idAt(view, 0) || inline;
+  }
+
+  #ranked(ids: readonly number[]): Float64Array {
+    const order = new Float64Array(ids.length);
+    ids.forEach((id, rank) => {
+      if (id < 2 || id >= this.#meta.pageCount) throw new InvalidDatabase(`it has no page ${id}`);
+      order[rank] = id * rankLimit + rank;
+    });
+    return order;
   }
 
   /** Reads the tree below a page. Rejects with `InvalidDatabase`. */
@@ -69,13 +110,8 @@ export class BoltScan {
 
   /** Returns the next level's pages in key order. */
   async #readLevel(ids: readonly number[], onEntry: (entry: ScannedEntry) => void) {
-    const { pageSize, pageCount } = this.#meta;
-    const order = new Float64Array(ids.length);
-    ids.forEach((id, rank) => {
-      if (id < 2 || id >= pageCount) throw new InvalidDatabase(`it has no page ${id}`);
-      order[rank] = id * rankLimit + rank;
-    });
-    order.sort();
+    const { pageSize } = this.#meta;
+    const order = this.#ranked(ids).sort();
     const children: number[][] = [];
     let [leaves, pauseAt] = [0, 0];
     for (let at = 0; at < order.length; at += 1) {
@@ -119,7 +155,8 @@ export class BoltScan {
     let after = first + minPages;
     for (let next = at + 1; next < order.length; next += 1) {
       const id = Math.floor((order[next] ?? 0) / rankLimit);
-      if (id > after + maxGapPages || (id + 1 - first) * pageSize > windowBytes) break;
+      if (id < first || id > after + maxGapPages) break;
+      if ((id + 1 - first) * pageSize > windowBytes) break;
       after = Math.max(after, id + 1);
     }
     const length = (after - first) * pageSize;
@@ -167,13 +204,14 @@ export function readLeaf(
 ): void {
   const { view } = page;
   const after = elementsEnd(page, leafFlag);
-  const entry = { view, keyStart: 0, valueStart: 0, valueEnd: after, leaf };
+  const entry = { view, keyStart: 0, valueStart: 0, valueEnd: after, isBucket: false, leaf };
   for (let at = page.start + pageHeaderBytes; at < after; at += elementBytes) {
     entry.keyStart = at + view.getUint32(at + 4, true);
     if (entry.keyStart < entry.valueEnd) throw invalidPage(page.id);
     entry.valueStart = entry.keyStart + view.getUint32(at + 8, true);
     entry.valueEnd = entry.valueStart + view.getUint32(at + 12, true);
     if (entry.valueEnd > page.end) throw invalidPage(page.id);
+    entry.isBucket = (view.getUint32(at, true) & bucketFlag) !== 0;
     onEntry(entry);
   }
 }

@@ -1,9 +1,6 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { type Meta, newestMeta, readAt } from './bolt-file.ts';
-import { branchFlag, elementBytes, leafFlag, pageHeaderBytes } from './bolt-layout.ts';
-
-/** No bbolt tree is this deep unless it has a cycle. */
-const maxDepth = 64;
+import { branchFlag, elementBytes, leafFlag, maxDepth, pageHeaderBytes } from './bolt-layout.ts';
 
 /** A page with its overflow pages, or an inline page in a bucket's value. */
 export type Page = Buffer;

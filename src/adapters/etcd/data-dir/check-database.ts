@@ -1,8 +1,7 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { type Meta, newestMeta, readAt, readBoltFile } from './bolt-file.ts';
-import { branchFlag, elementBytes, leafFlag, pageHeaderBytes } from './bolt-layout.ts';
+import { branchFlag, bucketFlag, elementBytes, leafFlag, pageHeaderBytes } from './bolt-layout.ts';
 
-const bucketFlag = 0x01;
 const parallelReads = 32;
 
 /**
