@@ -1,7 +1,6 @@
 /**
  * Measures a restore and `get-key` on an encrypted change log of one busy day, in S3 at 30 ms a
- * request. The restore is compared with etcd applying the same log alone. Both commands are also
- * compared with themselves on the same backup store without merged objects.
+ * request. Both commands are compared with themselves on the same backup store without merged objects.
  * `--segments N` sets the length of the log (default 17,280), and `--changes N` the changes in each
  * segment (default 58).
  * `--no-reference` skips the runs without merged objects, which take most of the time.
@@ -13,11 +12,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
-import type { SnapshotRecord } from '../machines/backup/snapshot-record.ts';
 import { readKeysAt } from '../src/adapters/etcd/data-dir/database-keys.ts';
 import { openStore } from '../src/adapters/object-stores/open-store.ts';
-import { listChangeLog } from '../src/cluster/backup/change-log/segments/change-log-layout.ts';
-import { readChangeLog } from '../src/cluster/backup/change-log/segments/read-change-log.ts';
 import { SnapshotKey } from '../src/cluster/backup/formats/snapshot-key.ts';
 import { BusyLog, saveEmptySnapshot } from '../test/support/busy-backup.ts';
 import { cpuTimer } from '../test/support/cpu-time.ts';
@@ -25,7 +21,6 @@ import { MemoryStore } from '../test/support/memory-store.ts';
 import { startS3Server } from '../test/support/s3-server/s3-server.ts';
 import { testedE2d } from '../test/support/test-node.ts';
 import { parsePositive, printTable, type Row } from './compare.ts';
-import { secondsOfEtcdAlone } from './etcd-alone.ts';
 
 const segmentCount = parsePositive(process.argv, '--segments', 17_280);
 const changesPerSegment = parsePositive(process.argv, '--changes', 58);
@@ -78,13 +73,10 @@ try {
   const worstGetKey = await getKey();
   await compact(log, Infinity);
   const e2d = { getKey: await getKey(), restore: await restore(log) };
-  const etcdAloneS = await applyWithEtcdAlone(record, key);
   const isAlone = process.argv.includes('--no-reference');
   const reference = isAlone ? null : await measureWithoutMerged(log);
   const lookupGoals = { wallS: 2, requests: 50 };
   printTable([
-    ratioRow('restore: time against etcd alone', e2d.restore.wallS, etcdAloneS, 1.25),
-    ratioRow('restore: CPU of e2d against etcd', e2d.restore.cpuS, e2d.restore.etcdCpuS, 0.4),
     ...rowsOf('restore', e2d.restore, reference?.restore, { requests: 300, peakMb: 300 }),
     ...rowsOf('get-key', e2d.getKey, reference?.getKey, lookupGoals),
     ...rowsOf('get-key before the last merges', worstGetKey, reference?.getKey, lookupGoals),
@@ -140,15 +132,6 @@ async function restore(log: BusyLog): Promise<Use> {
   return use;
 }
 
-async function applyWithEtcdAlone(record: SnapshotRecord, key: SnapshotKey): Promise<number> {
-  const { signal } = new AbortController();
-  const file = join(directory, 'snapshot.db');
-  await measure('get', record.id, '--output', file);
-  const chain = await listChangeLog(local, record, { keys: [key], signal });
-  const changes = readChangeLog(local, chain, { signal });
-  return secondsOfEtcdAlone({ file, changes, workDir: directory });
-}
-
 async function getKey(): Promise<Use> {
   const { use, stdout } = await measure('get-key', oldKey);
   if (stdout !== 'found\n') throw new Error(`get-key printed ${stdout}`);
@@ -183,12 +166,6 @@ async function measure(...args: readonly string[]): Promise<{ use: Use; stdout: 
   };
   console.error(`${args[0]}: ${JSON.stringify(use)}`);
   return { use, stdout };
-}
-
-function ratioRow(measure: string, e2d: number, reference: number, atMost: number): Row {
-  const goal = `at most ${atMost} times`;
-  const met = () => e2d <= atMost * reference;
-  return { measure, unit: 's', e2d: [e2d], reference: [reference], goal, met };
 }
 
 function rowsOf(

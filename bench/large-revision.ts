@@ -16,7 +16,6 @@ import { RunningHash } from '../src/cluster/backup/change-log/segments/running-h
 import { SegmentWriter } from '../src/cluster/backup/change-log/segments/segment-writer.ts';
 import { storeSegment } from '../src/cluster/backup/change-log/segments/store-segment.ts';
 import { replayChanges } from '../src/cluster/restore/offline/replay-changes.ts';
-import { asPreRelease } from '../test/integration/cluster/restore/offline/pre-release.ts';
 import { binaries } from '../test/integration/cluster/restore/offline/snapshots.ts';
 import { startEtcdCluster } from '../test/support/etcd-launcher.ts';
 import { buildRecord } from '../test/unit/cluster/backup/listing/build-entries.ts';
@@ -45,14 +44,14 @@ try {
   });
   await cluster.stop();
   const chain = await listChangeLog(objects, record, { keys: [], signal });
-  const methods = { WAL: binaries, API: await asPreRelease(binaries, directory) };
-  for (const [method, binaries] of Object.entries(methods)) {
+  for (const method of ['builder', 'API']) {
     const file = join(directory, 'replayed.db');
     await copyFile(snapshot, file);
     await measure(`replay through the ${method}`, async () => {
       const changes = readChangeLog(objects, chain, { signal });
-      const parts = { file, changes, workDir: directory, binaries, signal };
-      const finalRevision = await replayChanges({ ...parts, integrity: 'trailer' });
+      const parts = { file, changes, workDir: directory, binaries: async () => binaries, signal };
+      const canBuild = async () => method === 'builder';
+      const finalRevision = await replayChanges({ ...parts, integrity: 'trailer' }, canBuild);
       if (finalRevision !== start.revision + 2)
         throw new Error(`the replay ended at ${finalRevision}`);
     });

@@ -1,7 +1,7 @@
 /**
  * Compares replaying the change log with a client that makes the same writes. The client writes
  * sequentially, because each write must get its original revision. `--changes N` sets the number of
- * changes (default 50,000). `--api` replays through etcd's API instead of its WAL.
+ * changes (default 50,000). `--api` replays through etcd's API instead of the builder.
  */
 import { copyFile, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -10,11 +10,7 @@ import { Etcd3 } from 'etcd3';
 import type { StoredRevision } from '../machines/backup/change-log-segments.ts';
 import { readDatabaseEnd } from '../src/adapters/etcd/data-dir/database-end.ts';
 import { replayChanges } from '../src/cluster/restore/offline/replay-changes.ts';
-import { asPreRelease } from '../test/integration/cluster/restore/offline/pre-release.ts';
-import {
-  binaries as released,
-  takeSnapshot,
-} from '../test/integration/cluster/restore/offline/snapshots.ts';
+import { binaries, takeSnapshot } from '../test/integration/cluster/restore/offline/snapshots.ts';
 import { startEtcdCluster } from '../test/support/etcd-launcher.ts';
 import { measureAlternately, parseRuns, printTable } from './compare.ts';
 
@@ -26,9 +22,7 @@ const keys = 1_000;
 const keyOf = (index: number) => `/bench/${index % keys}`;
 
 const directory = await mkdtemp(join(tmpdir(), 'e2d-bench-replay-'));
-const binaries = process.argv.includes('--api')
-  ? await asPreRelease(released, directory)
-  : released;
+const canBuild = async () => !process.argv.includes('--api');
 const snapshot = await takeSnapshot();
 try {
   const before = await readDatabaseEnd(snapshot.file);
@@ -55,8 +49,14 @@ async function replay(from: number): Promise<number> {
   await copyFile(snapshot.file, file);
   const { signal } = new AbortController();
   const startedAtMs = performance.now();
-  const parts = { file, workDir: directory, binaries, signal, integrity: 'trailer' } as const;
-  await replayChanges({ ...parts, changes: changesAfter(from) });
+  const parts = {
+    file,
+    workDir: directory,
+    binaries: async () => binaries,
+    signal,
+    integrity: 'trailer',
+  } as const;
+  await replayChanges({ ...parts, changes: changesAfter(from) }, canBuild);
   return (performance.now() - startedAtMs) / 1_000;
 }
 

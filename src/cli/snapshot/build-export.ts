@@ -18,17 +18,14 @@ import { noteSpentBuffer } from '../../base/files/spent-buffers.ts';
 import { syncDirectory } from '../../base/files/sync-directory.ts';
 import { nameOfPlan } from '../../cluster/backup/change-log/point-names.ts';
 import { readStoredRevisions } from '../../cluster/backup/listing/latest-logs.ts';
-import {
-  replaySpaceBytes,
-  requireSpaceForFile,
-} from '../../cluster/backup/snapshots/disk-space.ts';
+import { requireSpaceForFile } from '../../cluster/backup/snapshots/disk-space.ts';
 import {
   type FetchedPlan,
   type FetchPlanRequest,
   fetchPlan,
+  throwAsDamage,
 } from '../../cluster/restore/fetch-plan.ts';
 import { prepareExport } from '../../cluster/restore/offline/prepare-export.ts';
-import { snapshotTool } from '../../cluster/restore/offline/snapshot-tool.ts';
 import { refuseNewerSnapshot } from '../../cluster/restore/refuse-newer.ts';
 import { traced } from '../../cluster/restore/traced.ts';
 import type { Invocation } from '../command.ts';
@@ -75,30 +72,27 @@ type BuildContext = BuildRequest & Pick<FetchPlanRequest, 'workDir'>;
 async function build(plan: RestorePlan, context: BuildContext): Promise<BuiltFile> {
   const { entry } = plan;
   const { invocation, to: file, signal } = context;
-  const needsEtcd = plan.ranges.length > 0 || bumpAmount(invocation) !== undefined;
-  const locate = () => locateEtcdFor(invocation, signal, etcdMinorOf(entry));
-  const binaries = needsEtcd ? await locate() : null;
-  if (binaries !== null) refuseNewerSnapshot(entry, binaries);
+  const isRebuilt = plan.ranges.length > 0 || bumpAmount(invocation) !== undefined;
   let stored: DatabaseState = { sizeBytes: 0, alarms: [] };
   const fetched = await fetchPlan(plan, {
     ...context,
-    // etcd then builds a new file, which is synced when it is sealed.
-    isScratch: needsEtcd,
+    // A rebuilt file is synced when it is sealed.
+    isScratch: isRebuilt,
     skipsVerification: isOn('skip-verification', invocation),
-    binaries: async () => binaries ?? locate(),
+    binaries: () => etcdFor(entry, context),
     onSnapshot: async () => {
       stored = await readDatabaseState(file);
     },
   });
   printWarnings(fetched.warnings, invocation);
-  const bump = binaries && (await prepare(plan, { ...context, ...fetched, binaries }));
-  const built = binaries && (await readDatabaseState(file));
+  const bump = isRebuilt ? await prepare(plan, context).catch(throwAsDamage) : null;
+  const built = isRebuilt ? await readDatabaseState(file) : null;
   printWarnings(exportWarnings({ entry, stored, built }), invocation);
   const { sha256, hasTrailer, verifiedRevision } = fetched;
   // A snapshot that is exported as it is keeps its bytes, even without etcd's SHA-256.
-  if (binaries === null && nameOfPlan(plan) === entry.id)
+  if (!isRebuilt && nameOfPlan(plan) === entry.id)
     return { sizeBytes: (await stat(file)).size, sha256, hasTrailer, verifiedRevision };
-  const sealed = await seal(file, binaries === null && hasTrailer, signal);
+  const sealed = await seal(file, !isRebuilt && hasTrailer, signal);
   return { ...sealed, ...bump, hasTrailer: true, verifiedRevision };
 }
 
@@ -108,33 +102,27 @@ function bumpAmount(invocation: Invocation): number | undefined {
 
 async function prepare(
   { entry }: RestorePlan,
-  context: BuildContext & { readonly binaries: EtcdBinaries; readonly hasTrailer: boolean },
+  context: BuildContext,
 ): Promise<RevisionBump | null> {
-  const { invocation, to: file, workDir, binaries, backup, signal } = context;
+  const { invocation, to: file, workDir, backup, signal } = context;
   const { size } = await stat(file);
-  await requireSpaceForFile(file, replaySpaceBytes(size) - size);
+  await requireSpaceForFile(file, size);
   const amount = bumpAmount(invocation);
   const point = { entry, revision: (await readDatabaseEnd(file)).revision };
   const bump =
     amount === undefined ? null : revisionBumpFor(point, amount, await readStoredRevisions(backup));
   context.onDefragment(size);
-  const preparing = prepareExport({
-    ...{ file, workDir, binaries, signal },
-    integrity: context.hasTrailer ? 'known' : 'pages',
-    bump: bump && { revision: bump.revision, binaries: await etcdThatBumps(context) },
-  });
+  const binaries = () => etcdFor(entry, context);
+  const preparing = prepareExport({ file, workDir, binaries, bumpTo: bump?.revision, signal });
   await traced('defragmentation', preparing);
   return bump;
 }
 
-/**
- * etcd's snapshot tool cannot bump revisions before 3.5.10. The fallback is a later 3.5, which
- * keeps the file's format.
- */
-async function etcdThatBumps(context: BuildContext & { readonly binaries: EtcdBinaries }) {
-  const { binaries, invocation, signal } = context;
-  const canBump = await snapshotTool(binaries).canBump({ signal });
-  return canBump ? binaries : locateEtcdFor(invocation, signal, '3.5');
+/** Only a storage version that e2d does not know needs etcd. */
+async function etcdFor(entry: SnapshotEntry, context: BuildContext): Promise<EtcdBinaries> {
+  const binaries = await locateEtcdFor(context.invocation, context.signal, etcdMinorOf(entry));
+  refuseNewerSnapshot(entry, binaries);
+  return binaries;
 }
 
 /** Appends the SHA-256 that etcd's own snapshots end with. Some restore tools require it. */

@@ -7,6 +7,7 @@ import type { BackupReader } from '../backup/listing/backup-reader.ts';
 import type { OpenSnapshots } from '../backup/open-snapshots.ts';
 import { restoreSpaceForEntry } from '../backup/snapshots/disk-space.ts';
 import { fetchPlan } from './fetch-plan.ts';
+import { refuseNewerSnapshot } from './refuse-newer.ts';
 import type { RestoreStaging, StagedContent } from './staging.ts';
 
 export interface FetchDeps {
@@ -35,6 +36,7 @@ export async function fetchIntoStaging(
   // A cancelled attempt may still be writing its own file.
   const to = join(workDir, `fetched-${randomUUID()}`);
   const binaries = () => staging.binaries(signal);
+  if (plan.ranges.length > 0) refuseNewerSnapshot(plan.entry, await binaries());
   const request = { to, isScratch: true, signal, snapshots, backup, binaries, workDir };
   try {
     const { sha256, warnings, verifiedRevision } = await staging.withProgress(

@@ -32,7 +32,7 @@ export interface ReplayProgress {
 export interface FetchPlanRequest extends FetchRequest {
   readonly snapshots: OpenSnapshots;
   readonly backup: BackupReader;
-  /** Called only if there are changes to replay. */
+  /** Called only to replay changes onto a storage version that e2d does not know. */
   readonly binaries: () => Promise<EtcdBinaries>;
   /** An existing directory with space for twice the database. */
   readonly workDir: string;
@@ -75,8 +75,6 @@ export async function fetchPlan(
   steps = databaseSteps,
 ): Promise<FetchedPlan> {
   const { entry, revision, ranges, isPinned } = plan;
-  const binaries = ranges.length === 0 ? null : await request.binaries();
-  if (binaries !== null) refuseNewerSnapshot(entry, binaries);
   await rm(request.to, { force: true });
   const unpacked = await traced('download', steps.fetchSnapshot(entry, request.snapshots, request));
   const { contentSha256, hasTrailer } = unpacked;
@@ -85,7 +83,7 @@ export async function fetchPlan(
   const snapshotOnly = { seen: null, sha256: contentSha256, hasTrailer, warnings: [] };
   if (!request.skipsVerification) refuseRemovedDigests(plan, unpacked);
   const hasDigests = entry.kind === 'e2d' && entry.record.digests !== undefined;
-  if (!hasDigests && binaries === null && !isPinned)
+  if (!hasDigests && ranges.length === 0 && !isPinned)
     return { ...snapshotOnly, verifiedRevision: null };
   const { revision: fileRevision } = await steps.readDatabaseEnd(request.to).catch(throwAsDamage);
   if (isPinned && fileRevision > (revision ?? Infinity))
@@ -99,14 +97,19 @@ export async function fetchPlan(
   };
   const afterReplay = verifiedRevision === fileRevision ? null : check;
   if (afterReplay === null) await check?.compare(scan);
-  if (binaries === null || revision === null || fileRevision >= revision)
+  if (ranges.length === 0 || revision === null || fileRevision >= revision)
     return { ...snapshotOnly, verifiedRevision };
   const onRevision = (reached: number) =>
     request.onReplay?.({ done: reached - fileRevision, total: revision - fileRevision });
   onRevision(fileRevision);
   const keepFrom = afterReplay?.revision ?? Infinity;
-  const replayRequest = { ...request, hasTrailer, onRevision, keepFrom };
-  const replaying = replay(ranges, replayRequest, binaries, steps);
+  const binaries = async () => {
+    const found = await request.binaries();
+    refuseNewerSnapshot(entry, found);
+    return found;
+  };
+  const replayRequest = { ...request, binaries, hasTrailer, onRevision, keepFrom };
+  const replaying = replay(ranges, replayRequest, steps);
   const { digest, ...replayed } = await traced('replay', replaying);
   await afterReplay?.compare(scan);
   const sha256 = createHash('sha256')
@@ -149,7 +152,7 @@ async function checkFor(
   }
 }
 
-function throwAsDamage(error: unknown): never {
+export function throwAsDamage(error: unknown): never {
   throw error instanceof InvalidDatabase ? corruptError(error.message, error) : error;
 }
 
@@ -161,10 +164,9 @@ async function replay(
     readonly keepFrom: number;
     readonly onRevision: (revision: number) => void;
   },
-  binaries: EtcdBinaries,
   steps: typeof databaseSteps,
 ) {
-  const { to: file, backup, workDir, signal, keepFrom } = request;
+  const { to: file, backup, workDir, binaries, signal, keepFrom } = request;
   const digests = new Map<ChangeRange, string>();
   const warnings: string[] = [];
   const last: { seen: WriteTimeRange | null } = { seen: null };

@@ -16,6 +16,7 @@ import type { SeededRandom } from '../../../src/tools/simulation/seeded-random.t
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { databaseOf } from '../../unit/cluster/backup/formats/databases.ts';
 import type { Target } from '../fuzz.ts';
+import { databaseBuilder } from './database-builder.ts';
 import { databaseScans } from './database-scans.ts';
 
 const fixture = (name: string) =>
@@ -191,5 +192,6 @@ export const snapshotTargets: readonly Target[] = [
   gzip,
   boltFiles(),
   databaseScans,
+  databaseBuilder,
   keyFiles(),
 ];

@@ -96,6 +96,26 @@ test('S5: exported files accept writes, and each rollback raises the revision', 
   expect(etcdctl(['get', 'leased']).kvs).toMatchObject([{ mod_revision: early }]);
 });
 
+test('S35: an export has the keys that its last revision deleted and put again', async () => {
+  const keys = [1, 2, 3, 4, 5].map((at) => `routes/${at}`);
+  backup = startBackup();
+  await backup.hasStored(keys.map((key) => put(key, 'old')).at(-1) ?? 0);
+  const success = [
+    { request_delete_range: { key: btoa('routes/'), range_end: 'AA==' } },
+    ...keys.map((key) => ({ request_put: { key: btoa(key), value: btoa('new') } })),
+  ];
+  const body = JSON.stringify({ success });
+  await fetch(`${cluster.member(0).clientUrl}/v3/kv/txn`, { method: 'POST', body });
+  const { header, kvs } = etcdctl(['get', '--prefix', 'routes/']);
+  expect(kvs).toMatchObject(keys.map(() => ({ value: btoa('new'), version: 1 })));
+  await backup.hasStored(header.revision);
+  await backup.destroy();
+  // That directory has no etcd.
+  expect(await get('latest', '--etcd-bin-dir', directory)).toMatchObject({ exit: 0 });
+  await restoreWithEtcdutl();
+  expect(etcdctl(['get', '--prefix', 'routes/']).kvs).toEqual(kvs);
+});
+
 test('a snapshot of a full etcd is announced, and a file that is built from it has no alarm', async () => {
   let count = 0;
   while (put(`fill-${count}`, randomValue(400_000)) !== undefined) count += 1;

@@ -15,21 +15,28 @@ const undecided = /^3\.0\./;
 export async function readDataVersion(dataDir: string): Promise<string | null> {
   try {
     if (!(await hasHadLeader(join(dataDir, 'member', 'wal')))) return null;
-    const [cluster, storage] = await withBoltTree(
-      join(dataDir, 'member', 'snap', 'db'),
-      (tree, root) =>
-        Promise.all([
-          tree.bucket(root, 'cluster').then((bucket) => tree.valueOf(bucket, 'clusterVersion')),
-          tree.bucket(root, 'meta').then((bucket) => tree.valueOf(bucket, 'storageVersion')),
-        ]),
-    );
-    const version = parseVersion(cluster);
-    if (version === null || undecided.test(version)) return null;
-    return higherOf(version, parseVersion(storage) ?? version);
+    const { cluster, storage } = await readStoredVersions(join(dataDir, 'member', 'snap', 'db'));
+    if (cluster === null || undecided.test(cluster)) return null;
+    return higherOf(cluster, storage ?? cluster);
   } catch {
     // Reporting damaged data is left to etcd.
     return null;
   }
+}
+
+/** Reads the versions that a database records. Rejects if it is invalid. */
+export function readStoredVersions(
+  database: string,
+): Promise<Record<'cluster' | 'storage', string | null>> {
+  return withBoltTree(database, async (tree, root) => {
+    const read = async (bucket: string, name: string) =>
+      (await tree.valueOf(root, bucket)) &&
+      parseVersion(await tree.valueOf(await tree.bucket(root, bucket), name));
+    return {
+      cluster: await read('cluster', 'clusterVersion'),
+      storage: await read('meta', 'storageVersion'),
+    };
+  });
 }
 
 function parseVersion(value: Buffer | null): string | null {

@@ -39,6 +39,17 @@ export function readDatabaseHistory(
   });
 }
 
+/** Reads the revision of the last compaction, even an unfinished one. It is 0 if there was none. */
+export function readCompactionMark(path: string): Promise<number> {
+  return withBoltTree(path, async (tree, root) => {
+    const metaBucket = await tree.bucket(root, 'meta');
+    return Math.max(
+      numberIn(await tree.valueOf(metaBucket, 'scheduledCompactRev')),
+      numberIn(await tree.valueOf(metaBucket, 'finishedCompactRev')),
+    );
+  });
+}
+
 /** Reads the big-endian number in the first eight bytes; 0 if there is none. */
 export function numberIn(bytes: Buffer | null): number {
   return bytes === null || bytes.length < 8 ? 0 : Number(bytes.readBigUInt64BE(0));

@@ -106,21 +106,6 @@ export function visitVersions(
   });
 }
 
-/** Reads the key that was written or deleted last, or null if the database has no keys. */
-export function readLastWrite(
-  path: string,
-): Promise<{ readonly key: Buffer; readonly createRevision: number } | null> {
-  return withBoltTree(path, async (tree, root) => {
-    for await (const { value } of tree.backwards(await tree.bucket(root, 'key'))) {
-      const fields = readFields(value);
-      const key = fields.get(keyField);
-      if (Buffer.isBuffer(key))
-        return { key, createRevision: Number(fields.get(createField) ?? 0) };
-    }
-    return null;
-  });
-}
-
 /** Yields the versions of all keys, newest first. A deletion has the value null. */
 async function* versionsUpTo(revision: number, tree: Tree, root: Page) {
   for await (const entry of tree.backwards(await tree.bucket(root, 'key'))) {

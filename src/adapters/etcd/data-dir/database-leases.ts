@@ -1,4 +1,4 @@
-import { withBoltTree } from './bolt-tree.ts';
+import { InvalidDatabase, withBoltTree } from './bolt-tree.ts';
 import { readFields } from './wal-records.ts';
 
 /** The field of etcd's `Lease` message that holds the granted TTL in seconds. */
@@ -12,6 +12,7 @@ export function readDatabaseLeases(path: string): Promise<ReadonlyMap<string, nu
   return withBoltTree(path, async (tree, root) => {
     const leases = new Map<string, number>();
     for await (const { key, value } of tree.backwards(await tree.bucket(root, 'lease'))) {
+      if (key.length !== 8) throw new InvalidDatabase('one of its lease IDs is invalid');
       const seconds = readFields(value).get(secondsField);
       leases.set(String(key.readBigInt64BE(0)), Number(seconds));
     }

@@ -9,19 +9,17 @@ import {
 import { type WalEnd, WalWriter } from './wal-writer.ts';
 
 /** The WAL of a newly restored member that has not started yet. */
-export interface NewWal {
+interface NewWal {
   readonly path: string;
-  readonly written: Buffer;
   readonly end: WalEnd;
 }
 
-export async function readNewWal(directory: string): Promise<NewWal> {
+async function readNewWal(directory: string): Promise<NewWal> {
   const [name, ...more] = await walNamesIn(directory);
   if (name === undefined || more.length > 0)
     throw new Error('the WAL is not that of a newly restored member');
   const path = join(directory, name);
-  const written = await readWritten(path);
-  return { path, written, end: walEndOf(written) };
+  return { path, end: walEndOf(await readWritten(path)) };
 }
 
 /**
@@ -33,7 +31,7 @@ export async function appendRequests(
   requests: Iterable<Uint8Array>,
 ): Promise<void> {
   const { path, end } = await readNewWal(directory);
-  await WalWriter.write({ path, flags: 'r+', end }, async (log) => {
+  await WalWriter.write({ path, end }, async (log) => {
     for (const request of requests) {
       log.addEntry(request);
       if (log.isFull) await log.flush();

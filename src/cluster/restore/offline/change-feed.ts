@@ -12,7 +12,6 @@ export class ChangeFeed {
   lastGoodRevision = 0;
   hasStarted = false;
   isDone = false;
-  hasPutBack = false;
 
   constructor(changes: AsyncIterable<readonly StoredRevision[]>) {
     this.#changes = changes[Symbol.asyncIterator]();
@@ -42,7 +41,6 @@ export class ChangeFeed {
   /** Like `next`, but returns null if the next change has not been read yet. */
   nextWithoutWaiting(): StoredRevision | null {
     this.hasStarted = true;
-    this.hasPutBack = false;
     this.lastGoodRevision = this.revision;
     for (;;) {
       const change = this.#run[this.#position];
@@ -56,13 +54,6 @@ export class ChangeFeed {
       this.revision = revision;
       return change;
     }
-  }
-
-  /** Undoes the call that returned the last change. */
-  putBack(): void {
-    this.#position -= 1;
-    this.revision -= 1;
-    this.hasPutBack = true;
   }
 
   async close(): Promise<void> {

@@ -12,7 +12,7 @@ const openRangeEnd = Buffer.of(0);
  * A transaction that does not match the database writes this key instead of its changes, and so do
  * all later ones. The key's create revision is therefore the first revision that did not match.
  */
-export const mismatchKey = Buffer.from('00ff65326421c7915ab3e48d06f2', 'hex');
+const mismatchKey = Buffer.from('00ff65326421c7915ab3e48d06f2', 'hex');
 
 const noMismatchYet = requireVersion(new MessageWriter(), mismatchKey, 0).take();
 const markMismatch = message([
@@ -20,19 +20,15 @@ const markMismatch = message([
   [[operationFields.put, [[1, mismatchKey]]]],
 ]);
 
-/**
- * Writes the `TxnRequest` that repeats one revision. It always creates exactly one revision.
- * `forApi` adapts it to the checks of etcd's API, which an entry in the WAL does not go through.
- */
+/** Writes the `TxnRequest` that repeats one revision. It always creates exactly one revision. */
 export function writeTransaction(
   out: MessageWriter,
   events: readonly StoredEvent[],
-  { forApi = false } = {},
 ): MessageWriter {
   const { hasOverlap, recreatedAt } = overlapsIn(events);
   out.encoded(noMismatchYet);
   writeConditions(out, events, recreatedAt);
-  if (forApi && hasOverlap) writeOverlapping(out, events, recreatedAt);
+  if (hasOverlap) writeOverlapping(out, events, recreatedAt);
   else for (const event of events) writeOperation(out, event);
   return out.encoded(markMismatch);
 }

@@ -1,56 +1,58 @@
 import { rm } from 'node:fs/promises';
+import { InvalidDatabase } from '../../../adapters/etcd/data-dir/bolt-tree.ts';
 import { textOf } from '../../../base/errors/e2d-error.ts';
 import { isEnvironmentError } from '../../../base/errors/environment-error.ts';
+import { corruptError } from '../../../base/errors/format-errors.ts';
 import { BrokenChangeLogError } from '../../backup/change-log/segments/change-log-errors.ts';
+import { buildDatabase } from '../builder/build-database.ts';
+import { isKnownStorage } from '../builder/stored-form.ts';
 import { ChangeFeed, replayFailedError } from './change-feed.ts';
 import type { Replay, ReplayRequest } from './replay.ts';
-import { replayThroughWal } from './replay-through-wal.ts';
 import { ReplayedLeases } from './replayed-leases.ts';
 import { makeScratchDirectory } from './scratch-directory.ts';
 import { isCorruptSnapshot } from './tool-failure.ts';
-import { canWriteWal } from './wal-versions.ts';
 
-export const defaultBatchBytes = 128 * 1024 * 1024;
+const defaultBatchBytes = 128 * 1024 * 1024;
 
 /**
- * Applies the changes after a snapshot in a scratch etcd, so that every key gets its original
- * revisions, version and lease. Returns the resulting revision.
+ * Adds the changes after a snapshot to its database, so that every key gets its original revisions,
+ * version and lease. Returns the resulting revision. Only an unknown storage version needs etcd.
  *
  * Throws `BrokenChangeLogError` for every failure that the changes can have caused, including a bug
  * in e2d. Errors of the disk, the backup store or the snapshot, and a cancellation, are passed on.
  */
-export async function replayChanges(request: ReplayRequest): Promise<number> {
-  const { binaries, signal, batchBytes = defaultBatchBytes } = request;
-  const isWalSupported = await canWriteWal(binaries, signal);
+export async function replayChanges(
+  request: ReplayRequest,
+  canBuild = isKnownStorage,
+): Promise<number> {
+  const { file, signal, batchBytes = defaultBatchBytes } = request;
   const feed = new ChangeFeed(request.changes);
-  const leases = new ReplayedLeases({ countsAllKeys: !isWalSupported });
   try {
-    for (let { integrity } = request; !feed.isDone; integrity = 'known') {
-      const replay = { ...request, integrity, batchBytes, feed, leases };
-      if (!isWalSupported) await runStage(replayBatchThroughApi, replay);
-      // A revision that is too large for the WAL was put back. Apply only that one through the API.
-      else if (feed.hasPutBack) await runStage(replayBatchThroughApi, { ...replay, batchBytes: 1 });
-      else await runStage(replayThroughWal, replay);
-    }
+    const needsEtcd = !(await canBuild(file));
+    const leases = new ReplayedLeases({ countsAllKeys: needsEtcd });
+    const stage = needsEtcd ? await stageWithEtcd(request) : buildDatabase;
+    for (let { integrity } = request; !feed.isDone; integrity = 'known')
+      await runStage(stage, { ...request, integrity, batchBytes, feed, leases });
+    const warning = leases.warning();
+    if (warning !== null) request.onWarning?.(warning);
+    return feed.revision;
   } catch (error) {
     signal.throwIfAborted();
     if (error instanceof BrokenChangeLogError || isEnvironmentError(error)) throw error;
-    // Once etcd has been given a change, a crash no longer shows that the snapshot is damaged.
-    if (isCorruptSnapshot(error) && !feed.hasStarted) throw error;
+    // Once a change has been applied, a failure no longer shows that the snapshot is damaged.
+    if (!feed.hasStarted && isCorruptSnapshot(error)) throw error;
+    if (!feed.hasStarted && error instanceof InvalidDatabase)
+      throw corruptError(error.message, error);
     throw replayFailedError(textOf(error), feed.lastGoodRevision, error);
   } finally {
     await feed.close();
   }
-  const warning = leases.warning();
-  if (warning !== null) request.onWarning?.(warning);
-  return feed.revision;
 }
 
 /** A stage takes the database from `file`, applies some of the changes and puts it back. */
-async function runStage(
-  stage: (replay: Replay) => Promise<void>,
-  replay: Omit<Replay, 'directory'>,
-): Promise<void> {
+type Stage = (replay: Replay) => Promise<void>;
+
+async function runStage(stage: Stage, replay: Omit<Replay, 'directory'>): Promise<void> {
   const directory = await makeScratchDirectory(replay.workDir);
   try {
     await stage({ ...replay, directory });
@@ -60,7 +62,8 @@ async function runStage(
 }
 
 /** Few replays need the protobuf library, so it is loaded on demand. */
-async function replayBatchThroughApi(replay: Replay): Promise<void> {
+async function stageWithEtcd(request: ReplayRequest): Promise<Stage> {
+  const binaries = await request.binaries();
   const { replayThroughApi } = await import('./replay-through-api.ts');
-  await replayThroughApi(replay);
+  return (replay) => replayThroughApi(replay, binaries);
 }

@@ -1,5 +1,6 @@
-import { rename, rm } from 'node:fs/promises';
+import { rename, rm, stat } from 'node:fs/promises';
 import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
+import type { EtcdBinaries } from '../../../adapters/etcd/binaries/etcd-binaries.ts';
 import { EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import { loadEtcd3 } from '../../../adapters/etcd/client/load-etcd3.ts';
 import { MessageWriter } from '../../../adapters/etcd/data-dir/protobuf.ts';
@@ -7,17 +8,13 @@ import { BrokenChangeLogError } from '../../backup/change-log/segments/change-lo
 import { mismatchError, replayFailedError } from './change-feed.ts';
 import { deletesRange, emptyTransaction, writeTransaction } from './change-transaction.ts';
 import { LeaseRenewer } from './lease-renewer.ts';
-import {
-  compactionRevisionOf,
-  electionFlag,
-  type Replay,
-  requireSpaceForBatch,
-  stallMs,
-} from './replay.ts';
+import { compactionRevisionOf, type Replay, requireSpaceForBatch, stallMs } from './replay.ts';
 import { restoreScratch, type ScratchEtcd, startScratchEtcd } from './scratch-etcd.ts';
 import { snapshotTool } from './snapshot-tool.ts';
 import { TransactionClient, type TransactionResult } from './transaction-client.ts';
 
+/** etcd raises the TTL of a lease to 1.5 election timeouts. This keeps that minimum at 1 s. */
+const electionFlag = '--election-timeout=600';
 /** One revision must be one request. gRPC allows no message of 2 GiB or more. */
 const flags = [electionFlag, '--max-txn-ops=2000000000', '--max-request-bytes=2000000000'];
 
@@ -29,13 +26,13 @@ const flags = [electionFlag, '--max-txn-ops=2000000000', '--max-request-bytes=20
  * This etcd has a leader, so a lease can expire and add a revision. Leases are therefore renewed,
  * and the revision is checked at the start, after every transaction and at the end.
  */
-export async function replayThroughApi(replay: Replay): Promise<void> {
-  const { file, directory, binaries, integrity, signal, feed } = replay;
+export async function replayThroughApi(replay: Replay, binaries: EtcdBinaries): Promise<void> {
+  const { file, directory, integrity, signal, feed } = replay;
   // Leases start to expire as soon as etcd serves, so the client must be loaded by then.
   await loadEtcd3();
   const database = await restoreScratch({ binaries, directory, file, integrity, signal });
   await rm(file);
-  await requireSpaceForBatch(database, replay);
+  await requireSpaceForBatch((await stat(database)).size, replay);
   const lastWritten = async () =>
     (await snapshotTool(binaries).status(database, { signal })).revision;
   const before = await lastWritten();
@@ -113,9 +110,7 @@ async function sendBatch({ etcd, renewer, client }: Session, replay: Replay): Pr
     if (change === null) return;
     if (sizeBytes === 0 && compaction > 0) await etcd.compact(compaction);
     for (const lease of leases.add(change).used) await renewer.grantIfMissing(lease);
-    const transaction = writeTransaction(new MessageWriter(), change.events, {
-      forApi: true,
-    }).take();
+    const transaction = writeTransaction(new MessageWriter(), change.events).take();
     sizeBytes += transaction.length;
     const result = await client.send(transaction).catch(nullIfTimedOut);
     if (result === null) await checkAfterTimeout(change, client, replay);
@@ -164,10 +159,10 @@ function nullIfTimedOut(error: unknown): null {
   throw error;
 }
 
-function leaseExpiredError({ binaries, feed: { lastGoodRevision } }: Replay): BrokenChangeLogError {
+function leaseExpiredError({ feed: { lastGoodRevision } }: Replay): BrokenChangeLogError {
   const message =
     'The change log cannot be replayed exactly: a lease expired in the scratch etcd and its keys ' +
-    `were deleted. With etcd ${binaries.version}, e2d has to renew leases during the replay.`;
+    'were deleted. e2d does not know this storage version, so it has to renew leases meanwhile.';
   const remedy = 'Try again on a less busy machine, or restore a snapshot alone, by its ID.';
   return new BrokenChangeLogError(message, { lastGoodRevision, remedy });
 }

@@ -1,6 +1,7 @@
-import { stat } from 'node:fs/promises';
 import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
+import type { SpaceDemand } from '../../../../machines/preflight/disk-space.ts';
 import type { EtcdBinaries } from '../../../adapters/etcd/binaries/etcd-binaries.ts';
+import { probeDiskSpace } from '../../../base/preflight/disk-space.ts';
 import { requireDiskSpace } from '../../backup/snapshots/disk-space.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import type { ReplayedLeases } from './replayed-leases.ts';
@@ -18,16 +19,17 @@ export interface ReplayRequest {
    * the first few.
    */
   readonly changes: AsyncIterable<readonly StoredRevision[]>;
-  /** An existing directory with space for the resulting database and a WAL. */
+  /** An existing directory with space for the resulting database and a batch. */
   readonly workDir: string;
-  readonly binaries: EtcdBinaries;
+  /** Called only if e2d does not know the storage version. */
+  readonly binaries: () => Promise<EtcdBinaries>;
   readonly signal: AbortSignal;
   readonly onProgress?: (revision: number) => void;
   /** Called at most once, after a successful replay, if the TTL of any lease is unknown. */
   readonly onWarning?: (message: string) => void;
   /**
-   * The size of the changes between two compactions. It is also the most that one etcd process
-   * applies, because etcd keeps them all in memory.
+   * The size of the changes between two compactions. It limits the history in the result, and
+   * what a scratch etcd keeps in memory.
    */
   readonly batchBytes?: number;
   /** Returns the revision up to which history may be compacted. By default none of it may. */
@@ -45,24 +47,23 @@ export interface Replay extends Omit<ReplayRequest, 'changes'> {
   readonly leases: ReplayedLeases;
 }
 
-/** etcd raises the TTL of a lease to 1.5 election timeouts. This keeps that minimum at 1 s. */
-export const electionFlag = '--election-timeout=600';
-
 /** A large database or revision can keep etcd busy for minutes. */
 export const stallMs = 10 * 60_000;
 
 /** Throws `E2D_DISK_FULL` unless the disk has space for the next batch of changes. */
-export async function requireSpaceForBatch(database: string, replay: Replay): Promise<void> {
+export function requireSpaceForBatch(databaseBytes: number, replay: Replay): Promise<void> {
+  return requireDiskSpace(demandOfBatch(databaseBytes, replay));
+}
+
+export async function hasSpaceForBatch(databaseBytes: number, replay: Replay): Promise<boolean> {
+  return (await probeDiskSpace(demandOfBatch(databaseBytes, replay))).length === 0;
+}
+
+/** The batch is written on its own, and then into a copy of the database. */
+function demandOfBatch(databaseBytes: number, replay: Replay): SpaceDemand {
   const { directory, batchBytes, reserveBytes = 0 } = replay;
-  const { size } = await stat(database);
-  // The batch is written to the WAL and to the database, and the result is copied once more.
-  const bytes = size + 2 * batchBytes;
-  await requireDiskSpace({
-    directory,
-    bytes,
-    reserveBytes,
-    operation: 'replaying the change log',
-  });
+  const bytes = databaseBytes + 2 * batchBytes;
+  return { directory, bytes, reserveBytes, operation: 'replaying the change log' };
 }
 
 /** Returns the revision to compact to before the next batch, or 0 for no compaction. */

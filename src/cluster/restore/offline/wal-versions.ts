@@ -1,5 +1,4 @@
 import type { EtcdBinaries } from '../../../adapters/etcd/binaries/etcd-binaries.ts';
-import { compareVersions } from '../../../adapters/etcd/binaries/etcd-version.ts';
 import { runBinary } from '../../../adapters/etcd/binaries/run-binary.ts';
 import { textOf } from '../../../base/errors/e2d-error.ts';
 import { restoreFailedError } from './tool-failure.ts';
@@ -27,10 +26,4 @@ export async function canWriteWal(binaries: EtcdBinaries, signal: AbortSignal): 
     );
   });
   return !preRelease.test(output);
-}
-
-/** Returns the size in bytes of the largest request that this etcd can read from its WAL. */
-export function largestWalRequest({ version }: EtcdBinaries): number {
-  // Before 3.5.5, etcd takes an entry of 10 MiB or more for damage.
-  return compareVersions(version, '3.5.5') < 0 ? 10_000_000 : Number.POSITIVE_INFINITY;
 }

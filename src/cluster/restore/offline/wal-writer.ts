@@ -20,7 +20,6 @@ export interface WalEnd {
 
 interface WalFile {
   readonly path: string;
-  readonly flags: 'r+' | 'w';
   readonly end: WalEnd;
 }
 
@@ -41,19 +40,18 @@ export class WalWriter {
     this.#term = term;
   }
 
-  /** Adds records after `end`, and marks all entries as committed. Returns the last index. */
+  /** Adds records after `end`, and marks all entries as committed. */
   static async write(
-    { path, flags, end }: WalFile,
+    { path, end }: WalFile,
     addRecords: (log: WalWriter) => Promise<void>,
-  ): Promise<number> {
-    const file = await open(path, flags, 0o600);
+  ): Promise<void> {
+    const file = await open(path, 'r+');
     try {
       const log = new WalWriter(file, end);
       await addRecords(log);
       // A state is {Term = 1, Vote = 2, Commit = 3}.
       log.add(recordTypes.state, message([1, end.term], [2, end.vote], [3, log.#index]));
       await log.flush();
-      return log.#index;
     } finally {
       await file.close();
     }
@@ -63,25 +61,17 @@ export class WalWriter {
     return this.#block.length >= blockBytes;
   }
 
-  /** Adds an entry, which is {Term = 2, Index = 3, Data = 4}. Returns the size of its request. */
-  addEntry(request: Uint8Array | ((out: MessageWriter) => void)): number {
+  /** Adds an entry, which is {Term = 2, Index = 3, Data = 4}. */
+  addEntry(request: Uint8Array): void {
     this.#index += 1;
-    let sizeBytes = 0;
-    this.add(recordTypes.entry, (out) => {
-      const start = out.number(2, this.#term).number(3, this.#index).begin(4);
-      if (typeof request === 'function') request(out);
-      else out.encoded(request);
-      sizeBytes = out.length - start;
-      out.end(start);
-    });
-    return sizeBytes;
+    this.add(recordTypes.entry, message([2, this.#term], [3, this.#index], [4, request]));
   }
 
   /**
    * A record is {type = 1, crc = 2, data = 3}, and is padded to a multiple of eight bytes. The
    * length before it also has the size of the padding.
    */
-  add(type: number, data: Uint8Array | ((out: MessageWriter) => void)): void {
+  add(type: number, data: Uint8Array): void {
     const out = this.#block;
     const frameAt = out.zeros(frameHeaderBytes);
     const checksumAt =
@@ -89,16 +79,12 @@ export class WalWriter {
         .number(1, type)
         .number(2, 0)
         .zeros(checksumBytes - 1) - 1;
-    const start = out.begin(3);
-    if (typeof data === 'function') data(out);
-    else out.encoded(data);
-    const dataBytes = out.length - start;
-    const end = out.end(start).length;
+    const end = out.bytes(3, data).length;
     const recordBytes = end - frameAt - frameHeaderBytes;
     const padding = -recordBytes & 7;
     out.zeros(padding);
     const { view } = out;
-    const crc = crc32cBetween(view, this.#crc, end - dataBytes, end);
+    const crc = crc32cBetween(view, this.#crc, end - data.length, end);
     this.#crc = crc;
     for (let at = 0; at < checksumBytes; at += 1) {
       view.setUint8(

@@ -17,14 +17,13 @@ import {
 import { startEtcdCluster } from '../../../../support/etcd-launcher.ts';
 import { RandomHistory } from '../../../../support/random-history.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
-import { asPreRelease } from './pre-release.ts';
 import { binaries as usual } from './snapshots.ts';
 
 const { signal } = new AbortController();
 
 export const base64 = (text: string) => Buffer.from(text).toString('base64');
 
-export const methods = ['WAL', 'API'] as const;
+export const methods = ['builder', 'API'] as const;
 export type Method = (typeof methods)[number];
 
 interface LiveOptions {
@@ -37,7 +36,7 @@ interface LiveOptions {
   readonly shortestTtl?: number;
 }
 
-type ReplayOverrides = Partial<Omit<ReplayRequest, 'changes'>>;
+type ReplayOverrides = Partial<Omit<ReplayRequest, 'changes'> & { method: Method }>;
 
 /** Starts etcd, takes a snapshot and records what is written after it. Ends with the test. */
 export async function liveHistory(method: Method, options: LiveOptions) {
@@ -55,7 +54,6 @@ export async function liveHistory(method: Method, options: LiveOptions) {
   expect(spawnSync(binaries.etcdctl, save, { env: { ETCDCTL_API: '3' } }).status).toBe(0);
   if (login === undefined) await history.follow((await history.revision()) + 1);
   const file = join(directory, 'replayed.db');
-  const replayBinaries = method === 'API' ? await asPreRelease(binaries, directory) : binaries;
 
   async function replay(
     changes: Iterable<StoredRevision> | AsyncIterable<StoredRevision>,
@@ -65,8 +63,10 @@ export async function liveHistory(method: Method, options: LiveOptions) {
     async function* changeStream() {
       for await (const change of changes) yield [change];
     }
-    const parts = { file, workDir: directory, binaries: replayBinaries, signal };
-    return replayChanges({ ...parts, integrity: 'trailer', changes: changeStream(), ...more });
+    const parts = { file, workDir: directory, binaries: async () => binaries, signal };
+    const request = { ...parts, integrity: 'trailer', changes: changeStream(), ...more } as const;
+    const usesApi = (more.method ?? method) === 'API';
+    return replayChanges(request, usesApi ? async () => false : undefined);
   }
 
   /** Serves the result of the last replay. */
@@ -92,7 +92,7 @@ export async function liveHistory(method: Method, options: LiveOptions) {
     });
   }
 
-  return { history, directory, file, replay, serve, hashLike };
+  return { history, directory, snapshot, file, replay, serve, hashLike };
 }
 
 export function hashAt({ url, writeToken: token }: ScratchEtcd, revision: number) {

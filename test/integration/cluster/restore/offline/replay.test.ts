@@ -1,6 +1,5 @@
-import { existsSync } from 'node:fs';
-import { stat, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { readdirSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { StoredRevision } from '../../../../../machines/backup/change-log-segments.ts';
@@ -8,7 +7,10 @@ import { EtcdError } from '../../../../../src/adapters/etcd/client/etcd-error.ts
 import { readDatabaseLeases } from '../../../../../src/adapters/etcd/data-dir/database-leases.ts';
 import { E2dError } from '../../../../../src/base/errors/e2d-error.ts';
 import { BrokenChangeLogError } from '../../../../../src/cluster/backup/change-log/segments/change-log-errors.ts';
+import { newestStorageVersion } from '../../../../../src/cluster/restore/builder/stored-form.ts';
+import { prepareExport } from '../../../../../src/cluster/restore/offline/prepare-export.ts';
 import { TransactionClient } from '../../../../../src/cluster/restore/offline/transaction-client.ts';
+import { editDatabase } from '../../../../support/edit-database.ts';
 import type { RandomHistory } from '../../../../support/random-history.ts';
 import { randomRuns } from '../../../../support/samples.ts';
 import {
@@ -33,11 +35,14 @@ const putOne = (history: RandomHistory) =>
 const putAt = (revision: number) => changeAt(revision, [putOf(`new-${revision}`)]);
 
 describe.each(methods)('replay through the %s', (method) => {
-  const seeds = Array.from({ length: randomRuns(method === 'WAL' ? 4 : 2) }, (_, at) => 100 + at);
+  const seeds = Array.from(
+    { length: randomRuns(method === 'builder' ? 4 : 2) },
+    (_, at) => 100 + at,
+  );
 
   test.each(seeds)('a random history has the hashes of the live etcd (seed %i)', async (seed) => {
     const { history, hashLike } = await liveHistory(method, { seed, before: (h) => h.steps(100) });
-    for (let part = 0; part < (method === 'WAL' ? 4 : 2); part += 1) {
+    for (let part = 0; part < (method === 'builder' ? 4 : 2); part += 1) {
       await history.steps(150);
       await history.note();
     }
@@ -57,7 +62,7 @@ describe.each(methods)('replay through the %s', (method) => {
     await touchKeysTwice(history);
     await history.note();
     await history.close();
-    const batchBytes = method === 'WAL' ? 1 : 100_000;
+    const batchBytes = method === 'builder' ? 1 : 100_000;
     for (const hash of history.hashes) expect(await hashLike(hash, { batchBytes })).toEqual(hash);
   });
 
@@ -104,9 +109,15 @@ describe.each(methods)('replay through the %s', (method) => {
       await history.call('maintenance/alarm', { action: 'ACTIVATE', memberID, alarm: 'NOSPACE' });
       await enableAuthentication(history);
     };
-    const { replay, serve, file } = await liveHistory(method, { before, login: 'root:secret' });
+    const { replay, serve, directory } = await liveHistory(method, {
+      before,
+      login: 'root:secret',
+    });
     async function* changes() {
-      expect(existsSync(file), 'the database is on disk twice during the replay').toBe(false);
+      const copies = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) =>
+        /(^replayed\.db|\/db|\/rewritten)$/.test(name),
+      );
+      expect(copies, 'the database is on disk twice during the replay').toHaveLength(1);
       yield putAt(3);
       yield changeAt(4, [putOf('held', { leaseId: '77' })], [{ id: '77', grantedSeconds: 900 }]);
     }
@@ -173,31 +184,22 @@ describe.each(methods)('replay through the %s', (method) => {
   });
 });
 
-describe('a replay in portions', () => {
+describe('a replay in batches', () => {
   const megabyteAt = (revision: number, version = revision - 2) =>
     changeAt(revision, [
       { ...putOf('large', { version }), value: Buffer.alloc(2 ** 20, revision) },
     ]);
   const megabytes = (count: number) => Array.from({ length: count }, (_, at) => megabyteAt(3 + at));
 
-  test('compacts at the same revisions, wherever the portions end', async () => {
-    const { replay, serve } = await liveHistory('WAL', { before: putOne });
-    const reached: number[] = [];
-    async function* afterFirstPortion() {
-      for (const change of megabytes(30)) {
-        if (change.revision === 12)
-          await expect.poll(() => reached, { timeout: 60_000 }).toContain(10);
-        yield change;
-      }
-    }
-    const onProgress = (revision: number) => reached.push(revision);
-    const options = { batchBytes: 12 * 2 ** 20, forgetBefore: () => Infinity, onProgress };
-    expect(await replay(afterFirstPortion(), options)).toBe(32);
+  test('compacts at the start of the last batch', async () => {
+    const { replay, serve } = await liveHistory('builder', { before: putOne });
+    const options = { batchBytes: 12 * 2 ** 20, forgetBefore: () => Infinity };
+    expect(await replay(megabytes(30), options)).toBe(32);
     expect(await serve((etcd) => hashAt(etcd, 32))).toMatchObject({ compactRevision: 26 });
   });
 
-  test('reports a mismatch, although reading a later portion failed first', async () => {
-    const { replay } = await liveHistory('WAL', { before: putOne });
+  test('reports a mismatch, although a later revision cannot be read', async () => {
+    const { replay } = await liveHistory('builder', { before: putOne });
     async function* failing() {
       yield* [megabyteAt(3), megabyteAt(4, 7), ...megabytes(9).slice(2)];
       throw new RangeError('A later revision is broken.');
@@ -207,15 +209,42 @@ describe('a replay in portions', () => {
 });
 
 test('a crash of etcd during the replay is not blamed on the snapshot', async () => {
-  const { replay, directory } = await liveHistory('WAL', { before: putOne });
-  const etcd = join(directory, 'crashing-etcd');
-  const script = `[ "$1" = --version ] && exit\necho 'panic: bad entry' >&2\nexit 2`;
-  await writeFile(etcd, `#!/bin/sh\n${script}\n`, { mode: 0o700 });
-  await expect(replay([putAt(3)], { binaries: { ...binaries, etcd } })).rejects.toMatchObject({
+  const { replay } = await liveHistory('API', { before: putOne });
+  const crash = new E2dError('panic: bad entry', { code: 'E2D_SNAPSHOT_CORRUPT' });
+  const spy = vi.spyOn(TransactionClient.prototype, 'send').mockRejectedValue(crash);
+  onTestFinished(() => spy.mockRestore());
+  await expect(replay([putAt(3)])).rejects.toMatchObject({
     code: 'E2D_CHAIN_BROKEN',
     lastGoodRevision: 2,
     message: expect.stringContaining('bad entry'),
   });
+});
+
+test('only an unknown storage version needs etcd for a replay and an export', async () => {
+  const { replay, serve, snapshot, file, directory } = await liveHistory('builder', {
+    before: putOne,
+  });
+  const locate = vi.fn(async () => binaries);
+  const request = {
+    file,
+    workDir: directory,
+    binaries: locate,
+    signal: new AbortController().signal,
+  };
+  for (const [version, uses] of [
+    [newestStorageVersion, 0],
+    ['9.0.0', 2],
+  ] as const) {
+    // etcd 3.5 ignores this entry.
+    const meta = [{ key: Buffer.from('storageVersion'), value: Buffer.from(version) }];
+    await editDatabase(snapshot, { puts: { meta } });
+    expect(await replay([putAt(3)], { binaries: locate, integrity: 'pages' })).toBe(3);
+    await prepareExport({ ...request, bumpTo: 1_000 });
+    expect(locate).toHaveBeenCalledTimes(uses);
+    expect(await serve(async (etcd) => [etcd.revision, await etcd.countKeys()])).toEqual([
+      1_000, 2,
+    ]);
+  }
 });
 
 test('a transaction that times out in the API is checked, and not sent again', async () => {

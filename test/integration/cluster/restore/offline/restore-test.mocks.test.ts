@@ -9,7 +9,7 @@ import { systemClock } from '../../../../../src/base/clock/clock.ts';
 import { E2dError } from '../../../../../src/base/errors/e2d-error.ts';
 import { dataKey, isRestoreTestFile } from '../../../../../src/cluster/backup/listing/layout.ts';
 import { Catalogue } from '../../../../../src/cluster/backup/listing/read-catalogue.ts';
-import { writeTransaction } from '../../../../../src/cluster/restore/offline/change-transaction.ts';
+import { encodeRecord } from '../../../../../src/cluster/restore/builder/stored-form.ts';
 import { testRestore } from '../../../../../src/cluster/restore/offline/verify-snapshot.ts';
 import { restoreTestEntry } from '../../../../../src/cluster/restore/restore-test-entry.ts';
 import { storeChanges } from '../../../../support/stored-history.ts';
@@ -18,7 +18,7 @@ import { changeAt, putOf } from './live-history.ts';
 import { binaries, type Snapshot, takeSnapshot } from './snapshots.ts';
 
 // The real functions run, unless a test makes one throw as a bug would.
-vi.mock('../../../../../src/cluster/restore/offline/change-transaction.ts', { spy: true });
+vi.mock('../../../../../src/cluster/restore/builder/stored-form.ts', { spy: true });
 vi.mock('../../../../../src/cluster/restore/offline/verify-snapshot.ts', { spy: true });
 
 const { signal } = new AbortController();
@@ -70,7 +70,7 @@ function overflow(): never {
 
 test('a bug in the replay fails the restore test, and the snapshot stays usable', async () => {
   const { runRestoreTest, entry, revision } = await backup();
-  vi.mocked(writeTransaction).mockImplementation(overflow);
+  vi.mocked(encodeRecord).mockImplementation(overflow);
   const result = await runRestoreTest();
   expect(result).toMatchObject({ outcome: 'proven', revision });
   expect(result.withoutChanges).toContain('Maximum call stack size exceeded');
@@ -100,7 +100,7 @@ test('two results of the same second are both stored, and the later one counts',
   const { runRestoreTest, results, entry, revision } = await backup();
   const now = new Date();
   const clock = { ...systemClock, wallTime: () => now };
-  vi.mocked(writeTransaction).mockImplementationOnce(overflow);
+  vi.mocked(encodeRecord).mockImplementationOnce(overflow);
   await runRestoreTest(clock);
   const second = await runRestoreTest(clock);
   expect(second).toMatchObject({ outcome: 'proven', revision: revision + 1 });

@@ -1,0 +1,81 @@
+import { rename } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type BoltEntry, BoltSource, bytesIn } from '../../../adapters/etcd/data-dir/bolt-copy.ts';
+import type { ScannedEntry } from '../../../adapters/etcd/data-dir/bolt-scan.ts';
+import {
+  BoltWriter,
+  bucketValue,
+  TreeWriter,
+} from '../../../adapters/etcd/data-dir/bolt-writer.ts';
+import { readCompactionMark } from '../../../adapters/etcd/data-dir/database-end.ts';
+import type { Lease } from '../offline/replayed-leases.ts';
+import type { RecordIndex } from './record-index.ts';
+import { compactionEntries, leaseEntry, recordName } from './stored-form.ts';
+
+export interface Rewrite {
+  /** A database of a known storage version. The result replaces it, and has no SHA-256 at its end. */
+  readonly file: string;
+  /** A scratch directory on the same disk. */
+  readonly directory: string;
+  /** Has the records of `file`, and then those of `added`. */
+  readonly index: RecordIndex;
+  /** A bbolt file whose bucket `key` has later records, and the new leases that they use. */
+  readonly added?: { readonly file: string; readonly leases: readonly Lease[] };
+  /** The first revision that can still be read and watched. 0 keeps the history that `file` has. */
+  readonly compactTo: number;
+  /** S5: raises the revision to this one and marks it compacted, as `etcdutl` would. */
+  readonly bumpTo?: number | undefined;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Writes a compacted and defragmented copy of a database, without its alarms. Buckets that e2d does
+ * not know are copied unchanged. Rejects with `InvalidDatabase`.
+ */
+export async function rewriteDatabase(request: Rewrite): Promise<void> {
+  const { file, directory, added, bumpTo, signal } = request;
+  const compactTo = Math.max(request.compactTo, await readCompactionMark(file));
+  const puts = new Map<string, readonly BoltEntry[]>([
+    ['lease', added?.leases.map(leaseEntry) ?? []],
+    ['meta', compactTo > 0 ? compactionEntries(compactTo, bumpTo) : []],
+  ]);
+  const result = join(directory, 'rewritten');
+  await BoltSource.read(file, signal, (source) =>
+    BoltWriter.write(result, source.pageSize, async (writer) => {
+      const write = (name: string, bucket: Buffer) => {
+        if (name === 'key') return writeRecords(source, writer, { ...request, compactTo });
+        if (name === 'alarm') return bucketValue(new TreeWriter(writer).finish());
+        return source.copy(bucket, writer, puts.get(name));
+      };
+      const root = new TreeWriter(writer);
+      for (const [name, bucket] of source.buckets)
+        root.add(Buffer.from(name, 'latin1'), await write(name, bucket), true);
+      return root.finish();
+    }),
+  );
+  await rename(result, file);
+}
+
+/**
+ * All records of the compacted revision itself stay, because a watch may start there. etcd's own
+ * compaction can lose a key that this revision deleted and put again (etcd issue 22376).
+ */
+async function writeRecords(
+  source: BoltSource,
+  writer: BoltWriter,
+  { index, added, compactTo, bumpTo, signal }: Rewrite,
+): Promise<Buffer> {
+  const tree = new TreeWriter(writer);
+  let record = 0;
+  const copyIfNeeded = ({ view, keyStart, valueStart, valueEnd }: ScannedEntry) => {
+    const revision = view.getUint32(keyStart) * 2 ** 32 + view.getUint32(keyStart + 4);
+    if (revision >= compactTo || index.isLiveAt(record, compactTo))
+      tree.add(bytesIn(view, keyStart, valueStart), bytesIn(view, valueStart, valueEnd));
+    record += 1;
+  };
+  const copyFrom = (from: BoltSource) => from.visit(from.bucket('key'), copyIfNeeded, writer);
+  await copyFrom(source);
+  if (added !== undefined) await BoltSource.read(added.file, signal, copyFrom);
+  if (bumpTo !== undefined) tree.add(recordName(bumpTo), Buffer.alloc(0));
+  return bucketValue(tree.finish());
+}

@@ -1,0 +1,97 @@
+import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import type { StoredEvent } from '../../../../../machines/backup/change-log-segments.ts';
+import { findDatabaseDefect } from '../../../../../src/adapters/etcd/data-dir/check-database.ts';
+import { readCompactionMark } from '../../../../../src/adapters/etcd/data-dir/database-end.ts';
+import { RecordIndex } from '../../../../../src/cluster/restore/builder/record-index.ts';
+import { recordName } from '../../../../../src/cluster/restore/builder/stored-form.ts';
+import { prepareExport } from '../../../../../src/cluster/restore/offline/prepare-export.ts';
+import type { ReplayRequest } from '../../../../../src/cluster/restore/offline/replay.ts';
+import { replayChanges } from '../../../../../src/cluster/restore/offline/replay-changes.ts';
+import { type Buckets, readBuckets, writeBuckets } from '../../../../support/edit-database.ts';
+import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
+
+const { signal } = new AbortController();
+
+const put = (name: string, version = 1, bytes = 10): StoredEvent => {
+  const [key, value] = [Buffer.from(name), Buffer.alloc(bytes, version)];
+  return { kind: 'put', key, value, version, createRevision: 2 };
+};
+const deletion = (name: string): StoredEvent => ({ kind: 'delete', key: Buffer.from(name) });
+
+async function emptyDatabase(more: Buckets = {}, pageSize?: number) {
+  const workDir = temporaryDirectory('builder');
+  const file = join(workDir, 'db');
+  await writeBuckets(file, { alarm: {}, key: {}, lease: {}, meta: {}, ...more }, pageSize);
+  const request = { file, workDir, signal, binaries: () => expect.unreachable('etcd is needed') };
+  /** The first transaction gets revision 2. */
+  const replay = (transactions: StoredEvent[][], options: Partial<ReplayRequest> = {}) => {
+    async function* changes() {
+      const seen = { fromMs: 0, toMs: 0 };
+      yield transactions.map((events, at) => ({ revision: 2 + at, seen, leases: [], events }));
+    }
+    return replayChanges({ ...request, integrity: 'known', changes: changes(), ...options });
+  };
+  const compact = () => prepareExport({ ...request, bumpTo: undefined });
+  return { file, workDir, replay, compact };
+}
+
+test.each([1024, 65_536])('unknown buckets are copied, with pages of %i bytes', async (size) => {
+  const many = Array.from({ length: 1_200 }, (_, at) => [`k${at}`, Buffer.alloc(at % 900, at)]);
+  const vendor = { inner: Object.fromEntries(many), empty: {}, large: Buffer.alloc(300_000, 1) };
+  const { file, workDir, replay } = await emptyDatabase({ vendor }, size);
+  expect(await replay([[put('a')]])).toBe(2);
+  expect((await readBuckets(file))['vendor']).toEqual(vendor);
+  expect(await findDatabaseDefect(file, signal)).toBeNull();
+  expect(await readdir(workDir)).toEqual(['db']);
+});
+
+test('S4: the history does not depend on how often the database was rewritten', async () => {
+  const writes = Array.from({ length: 30 }, (_, at) => [put('a', at + 1, 20_000)]);
+  const build = async (padding: number) => {
+    const { file, replay } = await emptyDatabase({ vendor: { padding: Buffer.alloc(padding) } });
+    await replay(writes, { batchBytes: 240_000, forgetBefore: () => Infinity });
+    expect(await readCompactionMark(file)).toBe(25);
+    return (await readBuckets(file))['key'] ?? {};
+  };
+  const rewrittenOften = await build(0);
+  expect(Object.keys(rewrittenOften)).toHaveLength(7);
+  expect(await build(2_000_000)).toEqual(rewrittenOften);
+});
+
+test.each([
+  ['skips a version', [put('a', 3)]],
+  ['creates a key that exists', [put('a')]],
+  ['deletes a missing key', [put('b'), deletion('c')]],
+  ['has no events', []],
+])('S26: a change that %s is refused', async (_, events) => {
+  const { replay } = await emptyDatabase();
+  const outcome = await replay([[put('a')], events]).catch((error) => error);
+  expect(outcome).toMatchObject({ code: 'E2D_CHAIN_BROKEN', lastGoodRevision: 2 });
+});
+
+test('damage in any bucket is blamed on the snapshot', async () => {
+  const value = Buffer.from('x');
+  const { file, replay } = await emptyDatabase({ authUsers: { alice: value, bob: value } });
+  await writeFile(file, (await readFile(file, 'latin1')).replace('alice', 'zlice'), 'latin1');
+  await expect(replay([[put('a')]])).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_CORRUPT' });
+});
+
+test('an export keeps the live keys, and every record of its last revision', async () => {
+  const { file, replay, compact } = await emptyDatabase();
+  await replay([[put('a'), put('b'), put('c')], [deletion('c')], [deletion('a'), put('a')]]);
+  await compact();
+  const names = [recordName(2, 1), recordName(4, 0, true), recordName(4, 1)];
+  expect(Object.keys((await readBuckets(file))['key'] ?? {})).toEqual(
+    names.map((name) => name.toString('latin1')),
+  );
+});
+
+test('S35: an export that has lost a key is refused', async () => {
+  const { replay, compact } = await emptyDatabase();
+  await replay([[put('a')], [put('b')]]);
+  const bug = vi.spyOn(RecordIndex.prototype, 'isLiveAt').mockReturnValue(false);
+  onTestFinished(() => bug.mockRestore());
+  expect(await compact().catch((error) => error.code)).toBe('E2D_RESTORE_FAILED');
+});
