@@ -1,7 +1,8 @@
-import { renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parseSegmentName } from '../../../../machines/backup/change-log-segments.ts';
+import { recordedRollbacks } from '../../../../machines/backup/graph/rollback-records.ts';
 import { askNode } from '../../../../src/cli/client/control-client.ts';
 import { readReceipt } from '../../../../src/cluster/restore/receipt.ts';
 import { TestCluster } from '../../../support/cluster.ts';
@@ -124,6 +125,14 @@ test('a rollback stays in effect if the disk is lost before the new lineage has 
   });
   etcdutl.resume();
   await node.hasLogged(/"effect":"installSnapshot"/, 20_000);
+  const records = join(directory, 'e2d.rollback');
+  const recorded = () =>
+    (existsSync(records) ? readdirSync(records, { recursive: true }) : []).flatMap((name) =>
+      recordedRollbacks([{ key: `e2d.rollback/${name}` }], [], []),
+    );
+  await expect
+    .poll(recorded, { interval: 10, timeout: 20_000 })
+    .toMatchObject([{ replaces: history.lineage, snapshotId: history.snapshot.id }]);
   renameSync(directory, `${directory}.away`);
   await waitForNewLineage(cluster, history.lineage);
   await cluster.isHealthy();
