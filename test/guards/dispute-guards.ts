@@ -14,6 +14,16 @@ export const disputeGuards: readonly Guard[] = [
     caughtBy: { file, test: 'is taken from another member' },
   },
   {
+    id: 'S38-common-past',
+    rule: 'S38',
+    guard: 'agreement on the common past of two histories ends no dispute',
+    prevents: 'Writes that a member still has are left out of a restore without a question.',
+    file: 'src/cluster/backup/disputes/review.ts',
+    find: 'end.verified.revision < earlierEnd',
+    without: 'false',
+    caughtBy: { file, test: 'a dispute lasts while a member has the writes' },
+  },
+  {
     id: 'S38-change-log',
     rule: 'S38',
     guard: 'the change log asks before it records a revert',

@@ -371,7 +371,7 @@ export class StoreManager implements SnapshotManager {
     }
     const endpoint = this.#members.own;
     this.arbiter.verdicts.note(listing);
-    if (endpoint !== null) this.#review.start(listing, { lineage, endpoint, signal });
+    if (endpoint !== null) void this.#review.start(listing, { lineage, endpoint, signal });
   }
 
   /** S35: compares etcd with the end of a stored lineage. A watch shares the read with it. */

@@ -4,11 +4,14 @@ import {
   membersThatAgree,
 } from '../../../../machines/backup/disputes.ts';
 import { snapshotsOf } from '../../../../machines/backup/graph/graph.ts';
+import { historyOf } from '../../../../machines/backup/graph/histories.ts';
 import { type Dispute, openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
 import { votersOf } from '../../../../machines/quorum.ts';
 import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import { textOf } from '../../../base/errors/e2d-error.ts';
+import { lastRevisionIn, listLatestChangeLogs } from '../change-log/segments/list-change-logs.ts';
+import type { SegmentSource } from '../change-log/unpacked-size.ts';
 import { readLineage } from '../digests/compare-history.ts';
 import type { Listing } from '../listing/read-catalogue.ts';
 import type { ArbiterDeps } from './arbiter.ts';
@@ -40,15 +43,15 @@ export class Review {
     this.#deps = deps;
   }
 
-  /** Runs in the background, because it may read whole databases. */
-  start({ entries }: Listing, writer: Writer): void {
+  /** It may read whole databases, so the writer does not wait for it. Never rejects. */
+  async start({ entries }: Listing, writer: Writer): Promise<void> {
     const { verdicts, onProblem } = this.#deps;
     const dispute = openDispute(entries, writer.lineage);
     const clusterId = snapshotsOf(entries, writer.lineage)[0]?.record.clusterId;
     const hasDamage = verdicts.damaged.some((verdict) => verdict.clusterId === clusterId);
     if (this.#isRunning || !(dispute || hasDamage)) return;
     this.#isRunning = true;
-    void this.#run(dispute, writer)
+    await this.#run(dispute, writer)
       .catch((error: unknown) => {
         if (!writer.signal.aborted)
           onProblem(`Cannot compare the members with the backup (S38): ${textOf(error)}`);
@@ -104,7 +107,32 @@ export class Review {
     if (agreeing.some((id) => damaged.includes(id))) return onOverruled();
     const votersThen = votersOf(dispute.since.record.members).map(({ id }) => id);
     if (!confirmsHistory(poll, votersThen)) return;
+    // S38: a member with the whole earlier history also agrees with a revert to a part of it.
+    const earlierEnd = await lastRevisionBefore(dispute, entries, source);
+    if (end.verified.revision < earlierEnd && (await anyHasReached(asked, earlierEnd, signal)))
+      return;
     await settleDispute(source.objects, dispute, { signal });
     onSettled();
   }
+}
+
+/** Returns the last stored revision of the history that a dispute contradicts. */
+async function lastRevisionBefore(
+  { before }: Dispute,
+  entries: Listing['entries'],
+  source: SegmentSource,
+): Promise<number> {
+  if (before === undefined) return 0;
+  const records = historyOf(before, entries).snapshots.map(({ record }) => record);
+  const logs = await listLatestChangeLogs(source.objects, records, source);
+  return Math.max(before.record.revision, lastRevisionIn([...logs.values()].flat()));
+}
+
+async function anyHasReached(
+  members: readonly ReachedMember[],
+  revision: number,
+  signal: AbortSignal,
+) {
+  const statuses = await Promise.all(members.map(({ endpoint }) => endpoint.status({ signal })));
+  return statuses.some((status) => status.revision >= revision);
 }

@@ -93,7 +93,7 @@ async function backedUp(size: number) {
           onOverruled() {},
           onSettled() {},
         });
-        review.start(await catalogue.list({ signal }), { ...owner, signal });
+        await review.start(await catalogue.list({ signal }), { ...owner, signal });
       },
     };
   };
@@ -213,6 +213,18 @@ test.each(contradictions)('S38: only the damaged member is left: %j', async (wri
   members.splice(0, 3, members[1]);
   await writerAt(1).take();
   expect(await outcome()).toEqual({ ...disputed, verdicts: ['1/1-damaged'] });
+});
+
+test('S38: a dispute lasts while a member has the writes that the others lost', async () => {
+  const { set, writerAt, outcome } = await backedUp(3);
+  set(lower, lower, stored);
+  const writer = writerAt(0);
+  await writer.take();
+  await writer.review();
+  expect(await outcome()).toMatchObject({ asks: true });
+  set(lower, lower, lower);
+  await writer.review();
+  expect(await outcome()).toMatchObject({ asks: false });
 });
 
 test('S38: copies do not confirm a disputed history', () => {
