@@ -444,7 +444,14 @@ export class BackupSource {
     const origin = { clusterId: status.clusterId, endpoints: this.#deps.urls };
     const external = { ...origin, ...(series && { series }) };
     const beforeSaving = async (signal: AbortSignal) => check?.confirmed(signal);
-    return { lineage, endpoint, external, beforeSaving } satisfies Partial<SnapshotRequest>;
+    const checked = check && ({ isRevertRuledOut: true } as const);
+    return {
+      lineage,
+      endpoint,
+      external,
+      beforeSaving,
+      ...checked,
+    } satisfies Partial<SnapshotRequest>;
   }
 
   #require(): Current {

@@ -88,6 +88,8 @@ export interface SnapshotRequest
   readonly endpoint: EtcdEndpoint;
   /** Awaited once it is clear that a new snapshot is needed. It rejects to prevent that. */
   readonly beforeSaving?: (signal: AbortSignal) => Promise<void>;
+  /** S38: `beforeSaving` shows that this etcd process continues the backup. */
+  readonly isRevertRuledOut?: true;
   /** If absent, the snapshot gets the label of the previous one. */
   readonly gossipLabel?: string | null;
   /** Set for a cluster that e2d does not manage, and that therefore records no lineage. */
