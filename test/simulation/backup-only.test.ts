@@ -164,6 +164,11 @@ test('a write that is repeated after a restore has its own time', async () => {
   expect(result.violations, failureLines(result).join('\n')).toEqual([]);
 });
 
+test('S38: damage after a connection was compared is not taken for a rollback', async () => {
+  const result = await runBackupScenario(drawBackupScenario(118));
+  expect([result.violations, result.knownRisks]).toEqual([[], []]);
+});
+
 test('the first 50 seeds draw every kind of fault', () => {
   const scenarios = Array.from({ length: 50 }, (_, at) => drawBackupScenario(at + 1));
   const drawn = new Set(scenarios.flatMap(({ faults }) => faults.map(({ kind }) => kind)));

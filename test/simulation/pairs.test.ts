@@ -14,6 +14,10 @@ const sample = [
   'one:operator-approve+segment-missing',
   'three:disk-old+operator-stop',
   'three:operator-restore+store-flaky',
+  'one:disk-slow+value-damaged',
+  'three:cluster-paused+value-damaged',
+  'backup:save+value-damaged',
+  'backup:compacted+value-damaged',
   'backup:backup-stopped+same-revision',
 ];
 

@@ -8,6 +8,7 @@ import { requestFaultKinds } from './request-faults.ts';
 import { drawSecondDeployment } from './second-deployment/draw-plan.ts';
 import type { SecondDeployment } from './second-deployment/plan.ts';
 import { SeededRandom } from './seeded-random.ts';
+import { withSilentDamage } from './silent-damage.ts';
 import type { ClusterSettings } from './world.ts';
 
 /** The run that a seed determines: a cluster and its faults. */
@@ -32,9 +33,11 @@ export const healAtMs = 150_000;
 /** Generates a scenario from a seed. To draw a value means to choose it at random. */
 export function drawScenario(seed: number, kinds: readonly FaultKind[] = faultKinds): Scenario {
   const scenario = drawWithoutRollout(seed, kinds);
-  const isPlain = scenario.second === undefined && scenario.group === undefined;
-  const mayRollOut = isPlain && kinds.includes('image-replaced');
-  return mayRollOut ? withRollout(scenario, healAtMs) : scenario;
+  if (scenario.second !== undefined || scenario.group !== undefined) return scenario;
+  const { size, snapshots } = scenario.draft;
+  const drawn = kinds.includes('image-replaced') ? withRollout(scenario, healAtMs) : scenario;
+  if (snapshots === null || !kinds.includes('value-damaged')) return drawn;
+  return { ...drawn, faults: withSilentDamage(drawn.faults, { seed, size }) };
 }
 
 function drawWithoutRollout(seed: number, kinds: readonly FaultKind[]): Scenario {
@@ -166,7 +169,12 @@ const changeLogFaultKinds: readonly FaultKind[] = changeKinds;
 const tlsFaultKinds: readonly FaultKind[] = ['authority-change', 'tls-migration'];
 
 /** These are drawn last, so that they leave the other faults of a seed unchanged. */
-const drawnLast: readonly FaultKind[] = ['database-damaged', 'members-adopted', 'image-replaced'];
+const drawnLast: readonly FaultKind[] = [
+  'database-damaged',
+  'members-adopted',
+  'image-replaced',
+  'value-damaged',
+];
 
 /** Faults that only apply before a cluster has formed. */
 const newMachineFaultKinds: readonly FaultKind[] = ['machines-cloned'];

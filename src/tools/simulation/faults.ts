@@ -11,6 +11,7 @@ import { neighbourFaults, neighbourKinds } from './neighbour-faults.ts';
 import { persistentFaultKinds, persistentFaults } from './persistent-faults.ts';
 import { recoveryFaults, recoveryKinds } from './recovery-faults.ts';
 import { requestFaultKinds, requestFaults } from './request-faults.ts';
+import { damageValue } from './silent-damage.ts';
 import type { SimulatedMachine } from './simulated-machine.ts';
 import type { World } from './world.ts';
 
@@ -61,6 +62,7 @@ export const faultKinds = [
   'database-damaged',
   'members-adopted',
   'image-replaced',
+  'value-damaged',
 ] as const;
 
 export type FaultKind = (typeof faultKinds)[number];
@@ -234,6 +236,7 @@ const injections: Readonly<Record<FaultKind, Inject>> = {
   'database-damaged': damageDatabases,
   'members-adopted': adoptMembers,
   'image-replaced': replaceImage,
+  'value-damaged': damageValue,
 };
 
 /** 400 days, as with a clock without a battery or one that was set wrongly. */

@@ -8,6 +8,8 @@ export const knownRiskRows = {
   'mount-hid-data': 'A node first starts before its data disk is mounted',
   'disk-rolled-back': 'One disk is rolled back',
   'damaged-segment': 'A change log segment is deleted or damaged',
+  'uncontradicted-damage': "A member's value is damaged, and the backup has nothing",
+  'damage-like-rollback': 'A recent write is damaged, no other member can be asked',
   'wrong-clocks': 'Several clocks are wrong',
   'old-majority-returned': 'The old majority returns',
   'old-majority-isolated': 'The old majority has quorum',

@@ -6,6 +6,7 @@ import { BackupRetentionChecker } from './checkers/backup-retention.ts';
 import { ChangeLogChecker } from './checkers/change-log.ts';
 import type { Checker } from './checkers/checker.ts';
 import { CheckerSet } from './checkers/checker-set.ts';
+import { DamagedMembersChecker } from './checkers/damaged-members.ts';
 import { DataKeptChecker } from './checkers/data-kept.ts';
 import { ImageRolloutChecker } from './checkers/image-rollouts.ts';
 import { LifecycleHookChecker } from './checkers/lifecycle-hooks.ts';
@@ -155,6 +156,7 @@ function safetyCheckers(draft: ClusterSettings, world: () => World): readonly Ch
     new BackupRetentionChecker(world),
     new ShutdownChecker(world),
     new RestoredStateChecker(world),
+    new DamagedMembersChecker(world),
     new ChangeLogChecker(world),
     new BackupLifetimeChecker(world),
     new NewLineageChecker(),

@@ -81,6 +81,10 @@ export class BackupProcess implements StoreProcess {
     return this.#parts.source.current?.lineage ?? null;
   }
 
+  get connection(): PinnedEndpoint | undefined {
+    return this.#parts.source.current?.endpoint;
+  }
+
   start(): void {
     const { source, backup } = this.#parts;
     this.machine.world.trace.onProcessStart(this);

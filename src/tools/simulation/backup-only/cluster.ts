@@ -1,6 +1,7 @@
 import { Caller, type Listener } from '../etcd/caller.ts';
 import type { Command } from '../etcd/commands.ts';
 import { EtcdDisk } from '../etcd/disk.ts';
+import type { RaftMember } from '../etcd/member.ts';
 import { EtcdModel } from '../etcd/model.ts';
 import type { EtcdProcess } from '../etcd/process.ts';
 import { write } from '../etcd/requests.ts';
@@ -48,6 +49,12 @@ export class Cluster {
 
   get isStopped(): boolean {
     return this.#isStopped;
+  }
+
+  get runningMembers(): readonly RaftMember[] {
+    return this.#data.hosts
+      .flatMap((host) => this.model.listenerAt(clientUrlOf(host))?.member ?? [])
+      .filter(({ process }) => process.isRunning && !process.isPaused);
   }
 
   member(index: number): EtcdProcess | undefined {

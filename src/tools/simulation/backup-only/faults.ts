@@ -1,9 +1,11 @@
 import type { DrawnFault } from '../drawn-fault.ts';
 import type { Command } from '../etcd/commands.ts';
 import { hasRepeatedValues } from '../repeated-writes.ts';
+import { damageBackedUpValue, saveAfterDamage } from '../silent-damage.ts';
 import {
   bumpedData,
   type ClusterData,
+  clientUrlOf,
   earlierData,
   emptyData,
   restoredData,
@@ -106,7 +108,24 @@ function loseMember({ original: { cluster }, lineages, time }: BackupWorld) {
   return nothing;
 }
 
+/** Below strength 0.7, it hits the member that e2d reads. Below 0.2, the key is written again. */
+function damageValue(world: BackupWorld, drawn: DrawnFault) {
+  const { original: site, store, machine, time } = world;
+  const { model, data } = site.cluster;
+  const source = drawn.strength < 0.7 ? machine.running?.connection?.url : undefined;
+  const url = source ?? clientUrlOf(data.hosts[drawn.machines[0] ?? 0] ?? '');
+  const member = model.listenerAt(url)?.member;
+  const key = member && world.damage === null ? damageBackedUpValue(member, store) : null;
+  if (!member || key === null) return null;
+  world.damage = { cluster: site.cluster, member, isAccepted: false };
+  if (drawn.strength >= 0.2) site.sparedKey = key;
+  saveAfterDamage(drawn, time, () => machine.running?.save());
+  return nothing;
+}
+
 const clusterFaults = {
+  // It has no weight, because it is drawn from its own random stream.
+  'value-damaged': fault(0, 0, damageValue),
   restored: fault(
     3,
     20_000,

@@ -2,6 +2,7 @@ import type { StoredEvent } from '../../../../machines/backup/change-log-segment
 import { EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import { eventLine } from '../../../cluster/backup/change-log/segments/event-lines.ts';
 import type { Command } from '../etcd/commands.ts';
+import { withoutDamage } from '../etcd/damage.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { StateMachine } from '../etcd/state-machine.ts';
 
@@ -54,7 +55,7 @@ export class TrueHistory {
   }
 
   has({ revision, keys }: Pick<Keyspace, 'revision' | 'keys'>): boolean {
-    return this.states.get(revision)?.keys === keysText(keys);
+    return this.states.get(revision)?.keys === keysText(withoutDamage(keys));
   }
 
   #record(nowMs: number): void {

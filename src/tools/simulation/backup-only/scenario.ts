@@ -1,5 +1,6 @@
 import type { DrawnFault } from '../drawn-fault.ts';
 import { SeededRandom } from '../seeded-random.ts';
+import { withSilentDamage } from '../silent-damage.ts';
 import { type BackupFaultKind, backupFaults } from './faults.ts';
 import type { BackupSettings } from './settings.ts';
 import { firstFaultMs, healAtMs } from './timing.ts';
@@ -38,7 +39,12 @@ export function drawBackupScenario(seed: number): BackupScenario {
     faults.push(drawFault(random, backup.size, faults.at(-1)));
   }
   const scanMs = random.pick([20, 20, 4_000]);
-  return { seed, backup: { ...backup, scanMs }, faults: faults.sort((a, b) => a.atMs - b.atMs) };
+  faults.sort((a, b) => a.atMs - b.atMs);
+  return {
+    seed,
+    backup: { ...backup, scanMs },
+    faults: withSilentDamage(faults, { seed, size: backup.size }),
+  };
 }
 
 /** Half of the faults begin during the previous one, such as a restore while e2d is stopped. */

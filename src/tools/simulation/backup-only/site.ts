@@ -28,6 +28,8 @@ export class Site {
   acknowledged = 0;
   /** Its client stops writing at this time. */
   lastWriteMs = lastWriteMs;
+  /** The client does not write this key again. */
+  sparedKey: string | null = null;
   readonly #world: EtcdWorld;
   readonly #random: SeededRandom;
   readonly #workload: Workload;
@@ -63,7 +65,10 @@ export class Site {
   /** Returns a write that makes one revision. No value occurs twice in a run. */
   nextWrite(): Command {
     this.#writeCount += 1;
-    const anyKey = () => `/k${this.#random.integer(1, keyCount)}`;
+    const anyKey = () => {
+      const key = `/k${this.#random.integer(1, keyCount)}`;
+      return key === this.sparedKey ? '/k0' : key;
+    };
     const put = { kind: 'put', key: anyKey(), value: `${this.name} ${this.#writeCount}` } as const;
     const deletion = { kind: 'delete', key: anyKey() } as const;
     const success = this.#random.chance(0.2) && deletion.key !== put.key ? [put, deletion] : [put];

@@ -1,4 +1,5 @@
 import type { SnapshotConfig } from '../../../base/config/node-config.ts';
+import type { RaftMember } from '../etcd/member.ts';
 import type { KnownRisk } from '../known-risks.ts';
 import { ProcessTime } from '../process-time.ts';
 import { SeededRandom } from '../seeded-random.ts';
@@ -18,6 +19,14 @@ export interface TrueLineage {
   /** The clusters that it was written from, oldest first. */
   readonly clusters: Set<Cluster>;
   readonly sinceMs: number;
+}
+
+/** The member whose value a fault has damaged. */
+interface SilentDamage {
+  readonly cluster: Cluster;
+  readonly member: RaftMember;
+  /** An operator has ended the dispute in favor of etcd's data. */
+  isAccepted: boolean;
 }
 
 const wrongHost = '10.9.0.1';
@@ -47,6 +56,7 @@ export class BackupWorld {
   faultsChangedMs = 0;
   /** A clone that leaves no evidence in the backup store. */
   hiddenClone: Site | null = null;
+  damage: SilentDamage | null = null;
   onStoreChange: (change: StoreChange, writer: BackupMachine) => void = () => undefined;
   /** The cluster behind the wrong endpoint, which no machine should back up. */
   readonly stranger: Site | null;

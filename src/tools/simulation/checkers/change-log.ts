@@ -183,7 +183,7 @@ function writesInDamagedLog(entry: E2dEntry, store: SimulatedStore): readonly st
 }
 
 /** Returns the writes of a snapshot, and of its change log up to the first gap. */
-function writesFrom(entry: IntactSnapshot, store: SimulatedStore): readonly string[] {
+export function writesFrom(entry: IntactSnapshot, store: SimulatedStore): readonly string[] {
   const laterSegments = segmentsAfterSnapshot(entry, store);
   const listed = laterSegments.map(([key]) => ({ key, sizeBytes: 0 }));
   const contiguousKeys = new Set(

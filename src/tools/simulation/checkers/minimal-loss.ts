@@ -7,12 +7,14 @@ import type { StatedLoss, WorldEvent } from '../events.ts';
 import { servingClusters } from '../health.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
+import { damagedSnapshots } from './hidden-damage.ts';
 import { type RestoreSource, restorableSources } from './restorable.ts';
 
 /** The acknowledged writes of one cluster, and the restore sources at one point in time. */
 interface Inventory {
   readonly histories: readonly (readonly AcknowledgedWrite[])[];
   readonly sources: readonly RestoreSource[];
+  readonly hasDamagedValue: boolean;
 }
 
 /**
@@ -82,10 +84,13 @@ export class MinimalLossChecker implements Checker {
     const histories = currentClusters(world).map((id) =>
       writes.filter((one) => one.clusterId === id || this.#inherited.get(id)?.has(nameOf(one))),
     );
-    return { histories, sources: restorableSources(world) };
+    const hasDamagedValue = world.store !== null && damagedSnapshots(world.store).length > 0;
+    return { histories, sources: restorableSources(world), hasDamagedValue };
   }
 
   #avoidableLoss(served: ReadonlySet<string>): string | null {
+    // S38: the operator may give up later writes to get the true value back.
+    if (this.#beforeRepair?.hasDamagedValue) return null;
     const { histories = [], sources: all = [] } = this.#beforeRepair ?? {};
     // A remedy that only lets a waiting restore continue has not chosen its source.
     const sources = this.#namedEarlier === null ? all : [this.#namedEarlier];

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isOwnData } from '../../../../machines/backup/snapshot-id.ts';
+import { withoutDamage } from '../etcd/damage.ts';
 import type { DataDir } from '../etcd/disk.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { StateMachine } from '../etcd/state-machine.ts';
@@ -42,5 +43,6 @@ function logReachesKeyspace({ log, commit }: DataDir, { revision, keys }: Keyspa
     if (state.revision >= revision) break;
     state.apply(command);
   }
-  return state.revision === revision && isDeepStrictEqual(state.keys, new Map(keys));
+  const [had, chosen] = [[...state.keys], keys].map((all) => new Map(withoutDamage(all)));
+  return state.revision === revision && isDeepStrictEqual(had, chosen);
 }

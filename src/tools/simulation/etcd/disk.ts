@@ -1,5 +1,6 @@
 import type { ClusterId, MemberId } from '../../../../machines/facts.ts';
 import type { LogEntry } from './commands.ts';
+import type { Damage } from './damage.ts';
 import type { Keyspace } from './keyspace.ts';
 
 /** The data that etcd keeps on disk. The log is never compacted: entry `i` is at `log[i - 1]`. */
@@ -13,6 +14,7 @@ export interface DataDir {
   commit: number;
   /** The index of the last entry that was applied before the database was last defragmented. */
   defragmentedAt?: number;
+  damage?: Damage;
 }
 
 /** Data that was renamed out of the data directory instead of being deleted. */

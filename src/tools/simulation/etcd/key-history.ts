@@ -32,6 +32,11 @@ export class KeyHistory {
     this.#changes.push(change);
   }
 
+  replace(key: string, old: StoredValue, stored: StoredValue): void {
+    if (this.#base.get(key) === old) this.#base.set(key, stored);
+    this.#changes = this.#changes.map((one) => (one.stored === old ? { ...one, stored } : one));
+  }
+
   restore(keys: Keyspace['keys'], revision: number): void {
     this.#base = new Map(keys);
     this.compact(revision);

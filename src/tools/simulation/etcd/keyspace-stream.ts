@@ -28,7 +28,10 @@ function keyspaceOf(member: AppliedLog): Keyspace {
 /** Returns the keyspace of data on a disk, up to the last entry of its log, committed or not. */
 export function keyspaceOnDisk(data: DataDir): Keyspace {
   const machine = new StateMachine();
-  for (const { command } of data.log) machine.apply(command);
+  for (const { command, index } of data.log) {
+    machine.apply(command);
+    if (index === data.damage?.index) machine.damage(data.damage);
+  }
   return keyspaceOf({ clusterId: data.clusterId, machine, data, applied: lastIndex(data) });
 }
 

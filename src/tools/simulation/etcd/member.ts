@@ -196,6 +196,7 @@ export class RaftMember {
       this.applied = entry.index;
       const outcome = this.machine.apply(entry.command);
       if (entry.index === this.data.defragmentedAt) this.machine.size.defragment();
+      if (entry.index === this.data.damage?.index) this.machine.damage(this.data.damage);
       if (entry.proposalId !== null) this.settleProposal(entry.proposalId, outcome);
       this.onApplied(entry, outcome);
     }

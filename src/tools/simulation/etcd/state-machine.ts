@@ -10,6 +10,7 @@ import type {
 import { EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import { ClusterConfig } from './cluster-config.ts';
 import type { Command } from './commands.ts';
+import { type Damage, damageMark } from './damage.ts';
 import { DatabaseSize, growsDatabase, noSpace } from './database-size.ts';
 import { KeyHistory } from './key-history.ts';
 import type { Keyspace, StoredValue } from './keyspace.ts';
@@ -60,6 +61,15 @@ export class StateMachine {
       .filter(([key]) => key >= first)
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([key, { value }]) => ({ key: Buffer.from(key), bytes: key.length + value.length }));
+  }
+
+  /** Changes a current value without a new revision. Reads, watches and snapshots all show it. */
+  damage({ key }: Damage): void {
+    const stored = this.#keys.get(key);
+    if (stored === undefined) return;
+    const damaged = { ...stored, value: stored.value + damageMark };
+    this.#keys.set(key, damaged);
+    this.history.replace(key, stored, damaged);
   }
 
   /** Applies a command. Returns an `EtcdError` when the entry had no effect. */

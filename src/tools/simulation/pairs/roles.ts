@@ -7,6 +7,7 @@ import type { World } from '../world.ts';
 /** The order in which the faults of a pair strike. A later one could prevent an earlier one. */
 export const turns = [
   'first-start',
+  'stored-value',
   'stored-object',
   'request',
   'disruptive-request',
@@ -45,6 +46,7 @@ function accepted(kind: Extract<WorldEvent, { kind: 'ordered' }>['order']['kind'
 export const nodeRoles: Readonly<Record<FaultKind, Role | null>> = {
   // Disks
   'machines-cloned': { turn: 'first-start', needsPeers: true },
+  'value-damaged': { turn: 'stored-value' },
   'disk-slow': { turn: 'impairment' },
   'disk-old': {
     turn: 'one-rollback',
@@ -154,6 +156,7 @@ export const nodeRoles: Readonly<Record<FaultKind, Role | null>> = {
 /** The same for `e2d backup`. */
 export const backupRoles: Readonly<Record<BackupFaultKind, Omit<Role, 'hasStruck'> | null>> = {
   // Disks
+  'value-damaged': { turn: 'stored-value' },
   'member-lost': { turn: 'one-loss', needsPeers: true },
   'rolled-back': { turn: 'outage', leadMs: 200 },
   'same-revision': { turn: 'outage', leadMs: 200 },

@@ -90,13 +90,16 @@ describe('the scenario generated from a seed', () => {
     expect(setOf(inGroup.map(({ draft }) => draft.onExit))).toEqual(['stop-etcd']);
   });
 
-  test('has an image rollout in some seeds, which changes nothing else about them', () => {
-    const isRollout = ({ kind }: Fault) => kind === 'image-replaced';
-    const withRollout = scenarios.filter((scenario) => scenario.faults.some(isRollout));
-    expect(withRollout.length / scenarios.length).toBeCloseTo(0.12, 1);
-    const otherKinds = faultKinds.filter((kind) => kind !== 'image-replaced');
-    for (const scenario of withRollout) {
-      const others = scenario.faults.filter((fault) => !isRollout(fault));
+  test.each([
+    ['image-replaced', 0.12],
+    ['value-damaged', 0.09],
+  ])('has %s in some seeds, which changes nothing else about them', (added, share) => {
+    const isAdded = ({ kind }: Fault) => kind === added;
+    const affected = scenarios.filter((scenario) => scenario.faults.some(isAdded));
+    expect(affected.length / scenarios.length).toBeCloseTo(share, 1);
+    const otherKinds = faultKinds.filter((kind) => kind !== added);
+    for (const scenario of affected) {
+      const others = scenario.faults.filter((fault) => !isAdded(fault));
       expect({ ...scenario, faults: others }).toEqual(drawScenario(scenario.seed, otherKinds));
     }
   });

@@ -55,6 +55,7 @@ const testedSeparately: readonly FaultKind[] = [
   'database-damaged',
   'members-adopted',
   'image-replaced',
+  'value-damaged',
 ];
 const lasting = faultKinds.filter(
   (kind) => ![...instant, ...irreversible, ...testedSeparately].includes(kind),

@@ -1,0 +1,73 @@
+import { expect, test } from 'vitest';
+import { changeLogWritersIn } from '../../../../src/tools/simulation/change-faults.ts';
+import {
+  accusedMember,
+  DamagedMembersChecker,
+} from '../../../../src/tools/simulation/checkers/damaged-members.ts';
+import { damagedSnapshots } from '../../../../src/tools/simulation/checkers/hidden-damage.ts';
+import { keyspaceOnDisk } from '../../../../src/tools/simulation/etcd/keyspace-stream.ts';
+import { clientOf, memberIdOf, resultOf, storeOf } from './checkers/run-world.ts';
+import { historyWorld } from './history-world.ts';
+
+async function damagedWorld(size: 1 | 3) {
+  const cluster = await historyWorld({ size });
+  const { world } = cluster.run;
+  await cluster.put({ balance: '1000' }, 3_000);
+  const [damaged = expect.unreachable()] = changeLogWritersIn(world);
+  cluster.strike('value-damaged');
+  return { ...cluster, world, damaged };
+}
+
+test('the damage outlasts a restart, and the checker rejects its restore', async () => {
+  const { run, world, damaged } = await damagedWorld(1);
+  damaged.killEtcd();
+  await run.pass(10_000);
+  const pair = await resultOf(run, clientOf(world, damaged).get('shop/balance'), 100);
+  expect(pair?.value).toBe('1000 (damaged)');
+  const checker = new DamagedMembersChecker(() => world);
+  const keyspace = keyspaceOnDisk(damaged.disk.data ?? expect.unreachable());
+  checker.happened({ kind: 'chosen', machine: 'n1', snapshotId: 'a', keyspace, order: null });
+  expect(checker.violations).toMatchObject([{ rule: 'S38' }]);
+});
+
+test('S38: the backup continues without a damaged writer, which every node names', async () => {
+  const { run, world, damaged, put, save, loseDisks, said } = await damagedWorld(3);
+  await save();
+  await put({ later: '1' });
+  await run.pass(70_000);
+  for (const { e2dProcess } of world.machines) {
+    const inputs = e2dProcess?.host.snapshots?.statusInputs(
+      e2dProcess.node.driver.snapshot.context,
+    );
+    expect(inputs?.backupHealth?.damagedMembers).toEqual([damaged.name]);
+  }
+  const accused = [...storeOf(world).objects.keys()].flatMap(
+    (key) => accusedMember({ kind: 'objectCreated', key, lineage: '' }) ?? [],
+  );
+  expect(accused).toEqual([memberIdOf(damaged)]);
+  expect([damagedSnapshots(storeOf(world)), world.removals]).toEqual([[], []]);
+  expect([await loseDisks(), said()]).toEqual([{ balance: '1000', later: '1' }, []]);
+});
+
+test.each([
+  [1, { balance: '1000 (damaged)', later: '1' }],
+  [0, { balance: '1000' }],
+])('S38: after damage to a single node, choice %i is one whole history', async (at, keys) => {
+  const { run, put, save, loseDisks, offeredPoints, restore } = await damagedWorld(1);
+  await save();
+  // The old change log continues until the writer's next listing.
+  await run.pass(15_000);
+  await put({ later: '1' }, 10_000);
+  expect(await loseDisks()).toBeNull();
+  expect(await restore(offeredPoints()[at])).toEqual(keys);
+});
+
+test('S38: damage to an idle node long after a restart is not taken for a rollback', async () => {
+  const { run, put, strike, save, loseDisks } = await historyWorld();
+  await put({ balance: '1000' }, 3_000);
+  strike('crash-etcd');
+  await run.pass(20_000);
+  strike('value-damaged');
+  await save();
+  expect(await loseDisks()).toBeNull();
+});
