@@ -1,0 +1,157 @@
+import { cp, readFile, rm } from 'node:fs/promises';
+import { connect, createServer } from 'node:net';
+import { dirname, join } from 'node:path';
+import { pipeline } from 'node:stream';
+import { expect, onTestFinished, test } from 'vitest';
+import { BackupProcess } from '../../../support/backup-process.ts';
+import { callE2d, callE2dJson } from '../../../support/call-e2d.ts';
+import { TestCluster } from '../../../support/cluster.ts';
+import { damageValue } from '../../../support/damage-value.ts';
+import { putKey } from '../../../support/keyspace.ts';
+import { startPlainEtcd } from '../../../support/plain-etcd.ts';
+import { fileTestStore } from '../../../support/shelf.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+import type { TestNode } from '../../../support/test-node.ts';
+import { waitUntil } from '../../../support/wait-until.ts';
+
+const binDir = process.env['E2D_ETCD_BIN_DIR'] ?? '';
+const backupFlags = ['--backup-delay', '1s', '--snapshot-verify-interval', 'off'];
+
+function backupStore() {
+  const { shelf, remove } = fileTestStore();
+  onTestFinished(remove);
+  /** Resolves to the values of this file that `latest` has, or to the refusal. */
+  async function latest(): Promise<readonly string[] | string> {
+    const directory = temporaryDirectory('export');
+    const file = join(directory, 'latest.db');
+    const flags = ['--output', file, '--data-dir', directory, ...shelf.access];
+    const { exit, out, err } = await callE2d('snapshot', 'get', 'latest', ...flags);
+    if (exit !== 0) return out + err;
+    return [...new Set((await readFile(file, 'latin1')).match(/(?<=<<)\w+(?=>>)/g))].sort();
+  }
+  return { flags: [...shelf.access, ...backupFlags], shelf, latest };
+}
+
+/** The brackets let `latest` find the value in a database file. */
+const put = ({ gateway }: TestNode, value: string) => putKey(gateway, `/${value}`, `<<${value}>>`);
+
+function backUp({ endpoint }: TestNode) {
+  const store = backupStore();
+  const backup = new BackupProcess(['--etcd-endpoints', `http://${endpoint}`, ...store.flags]);
+  onTestFinished(() => backup.destroy());
+  const save = () => callE2dJson('snapshot', 'save', '--state-dir', backup.stateDir);
+  return { ...store, backup, save };
+}
+
+const advertisedPort = 12379;
+
+function openAdvertisedPort({ host }: TestNode): void {
+  const forwarder = createServer((client) =>
+    pipeline(client, connect(2379, host), client, () => undefined),
+  ).listen(advertisedPort, host);
+  onTestFinished(() => void forwarder.close());
+}
+
+test('S38: e2d backup asks the members that its damaged endpoint lists, once it reaches them', async () => {
+  const cluster = new TestCluster({ size: 3 });
+  onTestFinished(() => cluster.destroy());
+  const damaged = cluster.node(0);
+  await startPlainEtcd(cluster, damaged, binDir);
+  // The other members advertise client URLs at which nothing listens yet.
+  for (const node of cluster.nodes.slice(1)) {
+    const flags = ['--advertise-client-urls', `http://${node.host}:${advertisedPort}`];
+    await startPlainEtcd(cluster, node, binDir, { flags });
+  }
+  await cluster.isHealthy();
+  const revision = await put(damaged, '1000');
+  // One notices the damage while it cannot ask anybody, and the other one afterwards.
+  const [early, late] = [backUp(damaged), backUp(damaged)];
+  await early.backup.hasStored(revision);
+  const lineage = await late.backup.hasStored(revision);
+  await damageValue(damaged.dataDir, '<<1000>>', '<<9000>>');
+
+  await early.save();
+  await early.backup.until('status reports the dispute', async () => {
+    const { snapshots, verdicts } = await early.backup.report();
+    return snapshots?.health?.isDisputed && verdicts?.backup?.state !== 'up-to-date';
+  });
+  await early.backup.hasStored(await put(damaged, 'disputed'));
+  expect(await early.latest()).toContain('the backup is disputed');
+
+  for (const node of cluster.nodes.slice(1)) openAdvertisedPort(node);
+  await late.save();
+  for (const { backup } of [early, late]) {
+    await backup.until('status names the damaged member', async () => {
+      const health = (await backup.report()).snapshots?.health;
+      return health?.damagedMembers?.join() === damaged.name && !health.isDisputed;
+    });
+  }
+  const last = await put(damaged, 'later');
+  for (const { backup, latest } of [early, late]) {
+    await backup.hasStored(last);
+    expect(await latest(), backup.log).toEqual(['1000', 'disputed', 'later']);
+    expect((await backup.report()).verdicts?.backup?.state).not.toBe('up-to-date');
+  }
+  expect(await late.backup.hasStored(last)).toBe(lineage);
+});
+
+/** Copies the data and e2d's marker files, as a snapshot of a virtual machine does. */
+async function copyMachine({ dataDir }: TestNode, from: string, to: string): Promise<void> {
+  for (const path of [dataDir, join(dirname(dataDir), 'machine')]) {
+    await rm(path + to, { recursive: true, force: true });
+    await cp(path + from, path + to, { recursive: true, filter: (one) => !one.endsWith('.sock') });
+  }
+}
+
+test.each([
+  { third: 'is off', isAsked: false },
+  { third: 'has the old history', isAsked: true },
+])('S38: two reverted machines start a new history if the third $third', async ({ isAsked }) => {
+  const { flags, shelf, latest } = backupStore();
+  const cluster = new TestCluster({ size: 3, flags: [...flags, '--health-check-timeout', '10m'] });
+  onTestFinished(() => cluster.destroy());
+  const [first, third] = [cluster.node(0), cluster.node(2)];
+  const reverted = cluster.nodes.slice(0, 2);
+  const until = <T>(what: string, probe: () => Promise<T | false | undefined>) =>
+    waitUntil(probe, { what, withinMs: 60_000, explain: () => cluster.explain() });
+  const backUpValue = async (value: string, nodes: readonly TestNode[]) => {
+    const revision = await until('etcd accepts writes', () => put(first, value));
+    await until(`revision ${revision} is verified`, async () =>
+      (await Promise.all(nodes.map((node) => node.report()))).some(
+        ({ snapshots }) => (snapshots?.health?.verifiedRevision ?? 0) >= revision,
+      ),
+    );
+  };
+  const killAll = () => Promise.all(cluster.nodes.map((node) => node.killBoth()));
+  await cluster.startHealthy();
+  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
+  for (const node of reverted) await node.hasRecorded('its log', ({ reach }) => Boolean(reach));
+  await backUpValue('common', cluster.nodes);
+  await killAll();
+  for (const node of reverted) await copyMachine(node, '', '.copy');
+  await cluster.startHealthy();
+  await backUpValue('undone', cluster.nodes);
+  await killAll();
+  for (const node of reverted) await copyMachine(node, '.copy', '');
+  if (isAsked) {
+    // This member keeps its IDs and serves its data, but Raft's messages do not reach it.
+    const apart = ['--force-new-cluster', '--listen-peer-urls', `http://${third.host}:2390`];
+    await startPlainEtcd(cluster, third, binDir, { flags: apart });
+    await until('the third member serves', () => third.gateway.list('/undone'));
+  }
+
+  for (const node of reverted) node.start();
+  await until('the backup has a new history', async () =>
+    (await shelf.snapshots()).some(({ ordinal }) => ordinal > 0),
+  );
+  // Until this write, status may still show the higher revision of the old history.
+  await until('etcd accepts writes', () => put(first, 'later'));
+  await backUpValue('later', reverted);
+  if (isAsked) expect(await latest()).toContain('the backup is disputed');
+  else expect(await latest()).toEqual(['common', 'later']);
+  for (const node of reverted) {
+    const { snapshots, warnings } = await node.report();
+    expect(snapshots?.health?.damagedMembers ?? []).toEqual([]);
+    expect(warnings.join()).not.toContain('node replace');
+  }
+});
