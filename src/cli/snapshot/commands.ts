@@ -336,6 +336,18 @@ export const snapshotCommands: readonly Command[] = [
       'max-age': option(age, {
         help: 'also fail if the last backup is older than this, or its last restore test failed',
       }),
+      accept: option(
+        { ...text, placeholder: 'ID' },
+        {
+          help: 'only confirm that the disputed history which starts with this snapshot is correct',
+        },
+      ),
+      'retire-key': option(
+        { ...text, placeholder: 'KEY_ID' },
+        {
+          help: 'only confirm that the old encryption key with this ID is no longer needed',
+        },
+      ),
       lineage: option(text, {
         help: 'lineage of the cluster to check, if several use the backup store',
         defaultNote: 'with --max-age, every cluster that is not a copy',
@@ -434,31 +446,6 @@ export const snapshotCommands: readonly Command[] = [
       },
     ],
     load: () => import('./delete.ts'),
-  },
-  {
-    words: ['snapshot', 'accept'],
-    needsCurrentStore: true,
-    summary: "end a dispute by confirming that etcd's current data is correct",
-    flags: { ...store, ...nodeSelectionFlags },
-    argument: id,
-    examples: [
-      {
-        does: 'Accept the history that status names',
-        line: 'e2d snapshot accept 2026-11-21T10:00:00Z-000000012345-a1b2c3',
-      },
-    ],
-    load: () => import('./accept.ts'),
-  },
-  {
-    words: ['snapshot', 'retire-key'],
-    needsCurrentStore: true,
-    summary: 'confirm that an old encryption key is no longer needed',
-    flags: { ...store, ...nodeSelectionFlags },
-    argument: { name: 'KEY_ID' },
-    examples: [
-      { does: 'Confirm a change of the key', line: 'e2d snapshot retire-key 3f9a1c0b7d2e4a68' },
-    ],
-    load: () => import('./retire-key.ts'),
   },
   {
     words: ['snapshot', 'restore'],

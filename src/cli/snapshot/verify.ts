@@ -22,6 +22,7 @@ import type { Invocation } from '../command.ts';
 import { byteProgress } from '../output/byte-progress.ts';
 import { commandFlag, isOn, usageError } from '../own-flags.ts';
 import { chosenLineage, localLineage, readBackup } from './backup-history.ts';
+import { isConfirmation, storeConfirmation } from './confirmations.ts';
 import { etcdMinorOf, locateEtcdFor } from './locate-etcd.ts';
 import { inStore, type StoreSession } from './session.ts';
 import { checkAge, renderAge } from './verify-age.ts';
@@ -42,6 +43,7 @@ interface Verdict {
 type Check = (entry: SnapshotEntry, progress: RestoreProgressCallbacks) => Promise<Verdict>;
 
 export async function run(invocation: Invocation): Promise<number> {
+  if (isConfirmation(invocation)) return storeConfirmation(invocation);
   const all = isOn('all', invocation);
   if (all && invocation.argument !== undefined) {
     throw usageError('Pass a snapshot ID or --all, not both.', invocation);

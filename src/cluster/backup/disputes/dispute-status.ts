@@ -80,12 +80,13 @@ export function disputeWarning(
   sinceId: string,
   { snapshotId, hasMajority }: { readonly snapshotId: string; readonly hasMajority: boolean },
 ): string {
+  const accept = quotedCommand('snapshot', 'verify', '--accept', sinceId);
   const cause = hasMajority
     ? 'most members contradict the earlier backup, but another member agreed with it'
     : "etcd's data contradicts the earlier backup, and no majority has confirmed either";
   return (
     `the backup is disputed (rule S38): ${cause}. Both are kept, and a restore asks which to ` +
-    `use. If etcd's data is correct, run ${quotedCommand('snapshot', 'accept', sinceId)}. ` +
+    `use. If etcd's data is correct, run ${accept}. ` +
     `Otherwise restore ${pointArgument(endOfHistory(snapshotId))}, which lacks all later writes`
   );
 }

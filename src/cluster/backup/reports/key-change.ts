@@ -44,6 +44,6 @@ export function keyChangeWarnings({ keyChange }: KeyChangeReport = {}): readonly
       `the encryption key has changed (rule S34): e2d encrypts with key ${keyChange.keyId}, but ` +
       `other backups need key ${missing}, which is not configured. Keep a copy of both keys, and ` +
       say`add the missing one with ${option('snapshot-decryption-key-file')}. If you no longer ` +
-      `need it, run ${quotedCommand('snapshot', 'retire-key', missing)}`,
+      `need it, run ${quotedCommand('snapshot', 'verify', '--retire-key', missing)}`,
   );
 }

@@ -154,8 +154,8 @@ test('S28, S38: damage on a single node starts a dispute, which an operator ends
   expect(await keysOn(node)).toEqual(before);
   expect((await write('after the restore')).warnings.join()).not.toContain('S38');
 
-  const [, id = ''] = /snapshot accept ([^\s"]+)/.exec(await loseDiskInDispute()) ?? [];
-  await succeeds(node, 'snapshot', 'accept', id);
+  const [, id = ''] = /snapshot verify --accept ([^\s"]+)/.exec(await loseDiskInDispute()) ?? [];
+  await succeeds(node, 'snapshot', 'verify', '--accept', id);
   await cluster.isHealthy();
   expect(await keysOn(node)).toEqual({ ...written, balance: wrong });
 });

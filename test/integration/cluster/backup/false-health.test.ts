@@ -84,14 +84,18 @@ test('S34: e2d backup with another key is unhealthy until the old one is retired
   const call = (...args: string[]) => callE2d(...args, '--state-dir', backup.stateDir);
   const { verdicts, warnings } = await backup.report();
   expect(verdicts?.backup?.state).toBe('unhealthy');
-  expect(warnings.join()).toMatch(new RegExp(`${newId}.*"e2d snapshot retire-key ${oldId}`));
+  expect(warnings.join()).toMatch(
+    new RegExp(`${newId}.*"e2d snapshot verify --retire-key ${oldId}`),
+  );
   await expect.poll(() => backup.log).toContain(`key ${oldId} (configured: ${newId})`);
   expect(backup.log).not.toContain('compacted');
 
   for (const wrong of ['backup.key', '0'.repeat(16)])
-    expect(await call('snapshot', 'retire-key', wrong)).toMatchObject({ exit: 2 });
+    expect(await call('snapshot', 'verify', '--retire-key', wrong)).toMatchObject({ exit: 2 });
+  const mixed = await call('snapshot', 'verify', '--retire-key', oldId, '--restore');
+  expect(mixed).toMatchObject({ exit: 2 });
   await backup.until('the key is retired', async () => {
-    return (await call('snapshot', 'retire-key', oldId)).exit === 0;
+    return (await call('snapshot', 'verify', '--retire-key', oldId)).exit === 0;
   });
   await backup.until('the backup is healthy', async () => {
     return (await backup.report()).verdicts?.backup?.state === 'up-to-date';

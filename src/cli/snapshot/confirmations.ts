@@ -1,0 +1,94 @@
+import { isListedAsEncrypted } from '../../../machines/backup/encryption.ts';
+import { openDispute } from '../../../machines/backup/graph/open-dispute.ts';
+import { nameOfRetiredKey } from '../../../machines/backup/key-change.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import { takenAtMs } from '../../../machines/backup/snapshot-order.ts';
+import { largest } from '../../../machines/plain-data.ts';
+import { endOfHistory, pointArgument } from '../../../machines/suggested-command.ts';
+import type { Bounds, ObjectStore } from '../../adapters/object-stores/object-store.ts';
+import { jsonBody } from '../../adapters/object-stores/source.ts';
+import { isAlreadyExistsError } from '../../adapters/object-stores/store-error.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { settleDispute } from '../../cluster/backup/disputes/verdict-store.ts';
+import { findEntry } from '../../cluster/backup/listing/find.ts';
+import type { Invocation } from '../command.ts';
+import { commandFlag, isOn, usageError } from '../own-flags.ts';
+import { inStore, printWarnings } from './session.ts';
+
+const confirmations = ['accept', 'retire-key'];
+const checks = ['all', 'restore', 'max-age', 'lineage'];
+
+interface ListedStore extends Bounds {
+  readonly objects: ObjectStore;
+  readonly entries: readonly SnapshotEntry[];
+}
+
+export function isConfirmation({ flags }: Invocation): boolean {
+  return flags.given.some(({ option }) => confirmations.includes(option));
+}
+
+/** S28: the decision goes to the backup store, so all nodes see it, also while etcd is down. */
+export function storeConfirmation(invocation: Invocation): Promise<number> {
+  const { flags, argument, command, terminal } = invocation;
+  const given = flags.given.filter(({ option }) => [...confirmations, ...checks].includes(option));
+  if (given.length > 1 || argument !== undefined)
+    throw usageError('Pass one --accept or --retire-key, and nothing to verify.', invocation);
+  const keyId = commandFlag('retire-key', invocation) as string | undefined;
+  // S20: the value is not repeated, because it may be the key itself.
+  if (keyId !== undefined && !/^[0-9a-f]{16}$/.test(keyId))
+    throw usageError('--retire-key takes the 16 hexadecimal digits that status shows.', invocation);
+  const writing: Invocation = { ...invocation, command: { ...command, needsCurrentStore: true } };
+  return inStore(writing, async ({ snapshots: { catalogue }, signal }) => {
+    const { entries, problems } = await catalogue.list({ signal });
+    printWarnings(problems, invocation);
+    const store = { objects: catalogue.store.objects, entries, signal };
+    const sentence = await (keyId === undefined
+      ? acceptHistory(commandFlag('accept', invocation) as string, store)
+      : retireKey(keyId, store));
+    terminal.out(
+      `${isOn('json', invocation) ? JSON.stringify({ sentence }, null, 2) : sentence}\n`,
+    );
+    return 0;
+  });
+}
+
+/** S38: ends a dispute in favor of etcd's current data. */
+async function acceptHistory(id: string, { objects, entries, signal }: ListedStore) {
+  const entry = findEntry(entries, id);
+  const dispute = entry.kind === 'e2d' ? openDispute(entries, entry.record.lineage) : undefined;
+  if (dispute?.since.id !== entry.id) {
+    throw new E2dError(`Snapshot ${entry.id} does not start a disputed history.`, {
+      code: 'E2D_SNAPSHOT_UNKNOWN',
+      remedy: dispute
+        ? `The disputed history starts with snapshot ${dispute.since.id}.`
+        : 'Its backup is not disputed, so there is nothing to accept.',
+    });
+  }
+  await settleDispute(objects, dispute, { signal });
+  const earlier = pointArgument(endOfHistory(dispute.snapshotId));
+  return (
+    `Accepted the history that starts with ${entry.id}. Status shows this within a minute.\n` +
+    `The earlier one can be restored as ${earlier} until it expires.`
+  );
+}
+
+/** S34: confirms a change of the encryption key. */
+async function retireKey(keyId: string, { objects, entries, signal }: ListedStore) {
+  const ofKey = entries
+    .filter(isListedAsEncrypted)
+    .filter(({ record }) => record.encryptionKeyId === keyId);
+  if (ofKey.length === 0) {
+    throw new E2dError(`No snapshot in ${objects.place} is encrypted with key ${keyId}.`, {
+      code: 'E2D_SNAPSHOT_UNKNOWN',
+      remedy: 'Run "e2d status" to see the ID of the missing key.',
+    });
+  }
+  const name = nameOfRetiredKey({ keyId, upToMs: largest(ofKey.map(takenAtMs)) });
+  await objects.create(name, jsonBody({}), { signal }).catch((error: unknown) => {
+    if (!isAlreadyExistsError(error)) throw error;
+  });
+  return (
+    `Retired key ${keyId}. Status shows this within a minute.\n` +
+    `Snapshots that cannot be restored without it: ${ofKey.length}. They expire as usual.`
+  );
+}
