@@ -54,7 +54,8 @@ export interface Contradiction {
 
 /** A snapshot's metadata, stored as `e2d.json` alongside its data. It is complete when written. */
 export interface SnapshotRecord {
-  readonly version: 1;
+  /** 2 if it is compressed and encrypted. Releases before 0.6.0 then leave it alone (S1). */
+  readonly version: 1 | 2;
   /** The name of its directory. */
   readonly id: string;
   /** UTC, ISO 8601, whole seconds. */
@@ -110,7 +111,7 @@ export interface SnapshotRecord {
   readonly stored: Content;
   /** Describes what etcd produced: its database, followed by a 32-byte SHA-256. */
   readonly content: Content;
-  readonly compression: 'gzip' | 'none';
+  readonly compression: 'gzip' | 'brotli' | 'none';
   /** The id of the encryption key, which does not reveal the key. Null if it is not encrypted. */
   readonly encryptionKeyId: string | null;
   /**

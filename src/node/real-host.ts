@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import type { Peer } from '../../machines/facts.ts';
 import { warningsOfKind } from '../../machines/status-warning.ts';
 import type { EndpointPool } from '../adapters/etcd/client/endpoint-pool.ts';
 import { discardedEnds } from '../adapters/etcd/e2d-keys/discarded-ends.ts';
@@ -36,6 +37,7 @@ export interface RealHostDeps {
   readonly clock: Clock;
   readonly log: Log;
   readonly endpoints: EndpointPool;
+  readonly peers: () => readonly Peer[];
   /** Null without TLS. */
   readonly certificates: FileCertificateManager | null;
 }
@@ -62,6 +64,7 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
     new backup.StoreManager({
       config: config.snapshots,
       ...backup.realBackupHost({ clock, stateDir, node: markerLocation, binaries }),
+      openSnapshots: backup.openerForNode(config, deps.peers),
       ...(runs && { runOf: runs.runOf }),
       otherMembers: backup.pooledMembers(endpoints),
       lineage: async () => (await disk.readIdentity())?.lineage ?? null,

@@ -38,7 +38,7 @@ import { peerProbeOf } from '../cluster/restore/restore-peers.ts';
 import { clearRestoreTestDir } from '../cluster/restore/restore-test-dir.ts';
 import type { DriverEntry } from '../cluster/shared/effects.ts';
 import { knownClientUrls } from '../cluster/shared/probe-intervals.ts';
-import type { NodeResources } from '../cluster/shared/resources.ts';
+import { type NodeResources, peersOf } from '../cluster/shared/resources.ts';
 import { toErrorInfo } from '../cluster/shared/to-error-data.ts';
 import { checkMigrationStep } from '../cluster/tls-migration/check-migration-step.ts';
 import { isAuthenticationOn } from '../cluster/users/ask-authentication.ts';
@@ -184,7 +184,8 @@ async function runChart(config: NodeConfig, run: RunContext): Promise<NodeContex
   };
   const snapshot = () => node.driver.snapshot;
   const reach = owned.add(await openConnections(config, { log, snapshot }), (one) => one.stop());
-  const host = await openHost(config, { clock: systemClock, log, ...reach }, owned);
+  const peers = () => peersOf(node.resources);
+  const host = await openHost(config, { clock: systemClock, log, peers, ...reach }, owned);
   const metrics = owned.add(new MetricsWatch({ ...reach, clock: systemClock, log }), stopWatch);
   const gossipKeys = await openGossipKeys(config, log);
   const node: ComposedNode = composeNode({

@@ -85,8 +85,8 @@ export const snapshotOptions = {
   }),
   'snapshot-compression': option(kinds.toggle, {
     group: 'Backup',
-    help: 'compress snapshots',
-    default: 'false',
+    help: 'compress snapshots; false keeps encrypted ones readable for e2d 0.5.0 and earlier',
+    default: 'true',
     field: 'snapshots.compression',
   }),
   'snapshot-encryption': option(kinds.toggle, {

@@ -75,7 +75,7 @@ function parseLocation(
 function checkEncryption(
   values: SnapshotValues,
   origins: Origins,
-  { problems, warnings }: MutableFindings,
+  { problems }: MutableFindings,
 ): void {
   const isRequested = values['snapshot-encryption'];
   const hasKeyFile = values['snapshot-encryption-key-file'] !== undefined;
@@ -89,11 +89,6 @@ function checkEncryption(
     problems.push(
       `${encryption} false conflicts with ${optionLabel('snapshot-encryption-key-file', origins)}, ` +
         'which turns encryption on.',
-    );
-  }
-  if (values['snapshot-compression'] && (isRequested || hasKeyFile)) {
-    warnings.push(
-      `${optionLabel('snapshot-compression', origins)} has no effect on encrypted snapshots.`,
     );
   }
 }

@@ -50,7 +50,7 @@ export async function chooseStore(
     'snapshot-backup-url': values['snapshot-backup-url'] ?? node.url,
     ...(isSameService && serviceValues(values, node)),
     ...(isSameService && node.isHostStyle && !isFlag('s3-host-style') && { 's3-host-style': true }),
-    ...(node.compression && !isFlag('snapshot-compression') && { 'snapshot-compression': true }),
+    ...(!node.compression && !isFlag('snapshot-compression') && { 'snapshot-compression': false }),
     // When the node's key is inherited, the command does not need its own key.
     ...(nodeKey !== null && { 'snapshot-encryption': false }),
   };

@@ -89,7 +89,7 @@ function e2dRows(record: SnapshotRecord): Row[] {
     ['', `SHA-256 ${content.sha256}`],
     [
       'stored',
-      `${stored.sizeBytes} bytes, ${compression === 'gzip' ? 'gzip' : 'uncompressed'}, ${key}`,
+      `${stored.sizeBytes} bytes, ${compression === 'none' ? 'uncompressed' : compression}, ${key}`,
     ],
     ['', `SHA-256 ${stored.sha256}`],
     ['digest', digests === undefined ? 'none: it restores unverified' : 'recorded'],

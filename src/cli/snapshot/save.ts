@@ -1,9 +1,11 @@
 import { access, constants, readdir, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { allReadVersion2 } from '../../../machines/backup/format-readers.ts';
 import { openDispute } from '../../../machines/backup/graph/open-dispute.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import { storedLineageState } from '../../../machines/backup/stored-lineage.ts';
+import type { Member } from '../../../machines/facts.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
@@ -140,6 +142,14 @@ function hasComparedEtcd(report: StatusReport | null): boolean {
   return Boolean(last && health && !health.isUncompared && !health.unknown);
 }
 
+/** Without a running node to ask, the newest snapshot shows what the nodes can read. */
+function readersCheckOf(report: StatusReport | null, newest: SnapshotRecord | undefined) {
+  if (report === null) return () => newest?.version === 2;
+  const { peerUrl = '', version: e2dVersion } = report.node;
+  const own = { liveness: 'alive', peerUrl, clientUrl: '', e2dVersion } as const;
+  return (members: readonly Member[]) => allReadVersion2([own, ...report.peers], members);
+}
+
 async function saveIntoStore(
   { own: etcd, endpoints }: EtcdCluster,
   report: StatusReport | null,
@@ -160,13 +170,17 @@ async function saveIntoStore(
     // If the backup store comes from the local e2d, keep the nodes' retention policy.
     const usesNodeStore = url === undefined && newest !== null;
     const retention = usesNodeStore ? newest.record.retention : snapshots.config.retention;
-    const withRetention = { ...snapshots, config: { ...snapshots.config, retention } };
+    const target = {
+      ...snapshots,
+      config: { ...snapshots.config, retention },
+      allReadVersion2: readersCheckOf(report, newest?.record),
+    };
     const onProblem = (message: string) => terminal.err(`Warning: ${message}\n`);
     const asking = { otherMembers: pooledMembers(endpoints), open: async () => snapshots };
     const arbiter = new Arbiter({ ...asking, clock: systemClock, onProblem });
     const isOwnStore = seen.entries.some(({ id }) => id === report?.snapshots?.last?.id);
     const take = async (endpoint: EtcdEndpoint) =>
-      takeAndUploadSnapshot(withRetention, {
+      takeAndUploadSnapshot(target, {
         arbiter,
         isRevertRuledOut: isOwnStore && hasComparedEtcd(report),
         seen,

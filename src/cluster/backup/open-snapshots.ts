@@ -1,3 +1,4 @@
+import type { Member } from '../../../machines/facts.ts';
 import type { ObjectStore, OpenStore } from '../../adapters/object-stores/object-store.ts';
 import { openStore } from '../../adapters/object-stores/open-store.ts';
 import type { SnapshotConfig, SnapshotKeyFile } from '../../base/config/node-config.ts';
@@ -13,6 +14,11 @@ export interface OpenSnapshots {
   readonly keys: readonly SnapshotKey[];
   /** The key for new snapshots; null when they are not encrypted. */
   readonly encryptionKey: SnapshotKey | null;
+  /**
+   * Tells whether all nodes can restore a snapshot that is compressed and encrypted. Absent for
+   * `e2d backup`, which has no other nodes.
+   */
+  readonly allReadVersion2?: (members: readonly Member[]) => boolean;
   close(): void;
 }
 

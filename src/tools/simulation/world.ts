@@ -423,6 +423,8 @@ const defaults = {
   'restore-time-target': 0,
   // Simulated segments have no bytes to merge.
   'backup-compaction': false,
+  // zlib works in real time.
+  'snapshot-compression': false,
   // A fault makes snapshots look encrypted with a lost key, and the backup must continue (S34).
   isEncryptionTurnedOff: true,
 } as const;

@@ -6,6 +6,7 @@ import { gzipSync } from 'node:zlib';
 import { readBoltFile } from '../../../src/adapters/etcd/data-dir/bolt-file.ts';
 import { encrypt } from '../../../src/cluster/backup/formats/encryption.ts';
 import { gunzip } from '../../../src/cluster/backup/formats/gunzip.ts';
+import { seal } from '../../../src/cluster/backup/formats/sealed-chunks.ts';
 import {
   keyFromCaKey,
   keyFromFile,
@@ -49,14 +50,18 @@ const encrypted = await concatChunks(
 );
 /** A gzip bomb: a kilobyte expands to a megabyte. */
 const bomb = gzipSync(Buffer.concat([database, Buffer.alloc(64 * 2 ** 20)]), { level: 9 });
+const sealedOf = (bytes: Uint8Array) => concatChunks(seal(singleChunk(bytes), key));
+const sealed = await sealedOf(withChecksum);
+const sealedBomb = await sealedOf(Buffer.concat([database, Buffer.alloc(8 * 2 ** 20)]));
 const stored = [
   ...[gzipSync(withChecksum), gzipSync(database, { level: 0 }), encrypted, gzipSync(encrypted)],
   ...[database, withChecksum, bomb, fixture('gzip'), fixture('encrypted'), fixture('plain')],
+  ...[sealed, gzipSync(sealed), sealedBomb],
 ];
 
 /** Wraps the input in a random choice of valid outer layers. */
 async function layered(input: Uint8Array, random: SeededRandom): Promise<Uint8Array> {
-  switch (random.integer(0, 5)) {
+  switch (random.integer(0, 6)) {
     case 0:
       return gzipSync(input);
     case 1:
@@ -65,6 +70,8 @@ async function layered(input: Uint8Array, random: SeededRandom): Promise<Uint8Ar
       );
     case 2:
       return concatChunks(encrypt(singleChunk(input), { key, plainBytes: input.length }));
+    case 3:
+      return sealedOf(input);
     default:
       return input;
   }
@@ -75,7 +82,12 @@ function snapshots(): Target {
   return {
     name: 'snapshots',
     corpus: stored,
-    words: ['ENCRYPTED:', Buffer.from('1f8b0800000000000003', 'hex'), Buffer.alloc(10, 0xff)],
+    words: [
+      'ENCRYPTED:',
+      'ENCRYPTED:\x03',
+      Buffer.from('1f8b0800000000000003', 'hex'),
+      Buffer.alloc(10, 0xff),
+    ],
     secrets: [key.bytes.toString('hex'), key.bytes.toString('base64')],
     maxMs: 1000,
     async feed(input, random) {

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { generateKeyPairSync } from 'node:crypto';
+import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { mkdtempSync } from 'node:fs';
 import { copyFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
@@ -8,6 +8,7 @@ import { callE2dJson } from '../../support/call-e2d.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { startEtcdCluster } from '../../support/etcd-launcher.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { databaseOf, keyOf, packed } from '../../unit/cluster/backup/formats/samples.ts';
 
 /** Operators rely on this page in an emergency, so these tests run its commands as printed. */
 const page = resolve(import.meta.dirname, '../../../docs/restore/without-e2d.md');
@@ -17,8 +18,8 @@ const binDir = process.env['E2D_ETCD_BIN_DIR'] ?? '';
 const [caKey, ecdsaKey] = [join(directory, 'ca.key'), join(directory, 'curve.key')];
 const keyFile = join(directory, 'raw.key');
 const forms = {
-  stored: [],
-  compressed: ['--snapshot-compression'],
+  stored: ['--snapshot-compression=false'],
+  compressed: [],
   'encrypted with the key of the CA': ['--snapshot-encryption', '--ca-key', caKey],
   'encrypted with the ECDSA key of the CA': ['--snapshot-encryption', '--ca-key', ecdsaKey],
   'encrypted with a key of its own': ['--snapshot-encryption-key-file', keyFile],
@@ -127,6 +128,25 @@ describe('restoring with only the bucket, the key and standard tools', () => {
     expect(run(wrong, 'etcd.backup.gz', 'wrong.db').stderr).toContain(
       'the key or the data is wrong',
     );
+  });
+
+  test.each([
+    ['gzip', 'base64'],
+    ['none', 'hex'],
+  ] as const)('several encrypted chunks with compression %s and a %s key, using the script', async (compression, encoding) => {
+    const workDir = mkdtempSync(join(directory, 'work-'));
+    const content = Buffer.concat([databaseOf(400), randomBytes(2 ** 21)]);
+    const { stored } = await packed(content, { compression, key: keyOf(9) });
+    await writeFile(join(workDir, 'etcd.backup.gz'), stored);
+    await writeFile(join(workDir, 'decrypt.mjs'), await findCodeBlock('// decrypt.mjs'));
+    const decryptWith = async (fill: number) => {
+      await writeFile(join(workDir, 'key'), `${keyOf(fill).bytes.toString(encoding)}\n`);
+      shell(`'${process.execPath}' decrypt.mjs key etcd.backup.gz etcd.db`, workDir);
+    };
+    await expect(decryptWith(1)).rejects.toThrow('the key or the data is wrong');
+    expect(await readdir(workDir)).not.toContain('etcd.db');
+    await decryptWith(9);
+    expect((await readFile(join(workDir, 'etcd.db'))).equals(content)).toBe(true);
   });
 
   test('a snapshot from the first e2d, which has no trailing hash', async () => {

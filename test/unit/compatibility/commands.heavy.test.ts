@@ -95,11 +95,13 @@ describe.each(releases)('the command line of %s', (release) => {
   });
 
   test('every flag keeps its default', () => {
+    // The changelog announces these under "Before you upgrade".
+    const newDefaults: Record<string, string> = { 'snapshot-compression': 'true' };
     const changed = commands.flatMap((command) => {
       const { flags } = parse(command.command.split(' '));
       return flagsOf(command)
         .filter((flag) => flag.default !== undefined && !['help', 'verbose'].includes(flag.name))
-        .filter((flag) => flags[flag.name]?.default !== flag.default)
+        .filter((flag) => flags[flag.name]?.default !== (newDefaults[flag.name] ?? flag.default))
         .map(({ name }) => `${command.command} --${name}`);
     });
     expect(changed).toEqual(release === 'e8a18a6' ? supersededDefaults : []);

@@ -1,6 +1,6 @@
-import { Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
-import { crc32, createGzip } from 'node:zlib';
+import { promisify } from 'node:util';
+import { constants, crc32, deflateRaw, deflateRawSync, type ZlibOptions } from 'node:zlib';
+import { mapBlocks } from './blocks.ts';
 
 /** The fastest level for etcd databases. Higher levels barely reduce the size. */
 const level = 3;
@@ -11,29 +11,52 @@ const lastBlock = Buffer.from('010000ffff', 'hex');
 const blockBytes = 0xffff;
 const blockHeaderBytes = 5;
 const trailerBytes = 8;
+const sampleBytes = 4096;
+const sampleEveryBytes = 37 * sampleBytes;
 
+const deflate = promisify(deflateRaw);
+
+/** Compresses several blocks at a time into one gzip stream, like pigz. */
 export async function* gzip(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const compressor = createGzip({ level, chunkSize });
-  const piping = pipeline(Readable.from(chunks), compressor);
-  // The pipeline forwards errors to the compressor, so they are thrown when it is read.
-  const settled = piping.catch(() => undefined);
-  try {
-    yield* compressor;
-    await piping;
-  } finally {
-    compressor.destroy();
-    await settled;
-  }
+  let checksum = 0;
+  let total = 0;
+  yield gzipHeader;
+  yield* mapBlocks(chunks, ({ bytes, isLast }) => {
+    checksum = crc32(bytes, checksum);
+    total += bytes.length;
+    if (isLast) return deflate(bytes, { level, chunkSize });
+    // This ends the block at a byte boundary, so that the next one can simply follow it.
+    return deflate(bytes, { ...effortFor(bytes), chunkSize, finishFlush: constants.Z_SYNC_FLUSH });
+  });
+  yield gzipTrailer(checksum, total);
 }
 
 /**
- * Wraps `chunks` in an uncompressed gzip stream, like gzip level 0 but several times faster. The
- * output length depends only on the input length. Two buffers alternate, so that a large database
- * creates no garbage. An output chunk is therefore valid only until two more have been requested.
+ * zlib is slowest where it finds nothing, so samples decide how hard it searches. Between encrypted
+ * values, only the runs of zeros that fill the pages can be saved.
+ */
+function effortFor(block: Buffer): ZlibOptions {
+  const samples: Buffer[] = [];
+  for (let at = 0; at < block.length; at += sampleEveryBytes)
+    samples.push(block.subarray(at, at + sampleBytes));
+  const sample = Buffer.concat(samples);
+  const ratioWith = (options: ZlibOptions) =>
+    deflateRawSync(sample, options).length / sample.length;
+  const ratio = ratioWith({ level });
+  if (ratio > 0.98) return { level: 0 };
+  const onlyRuns = { strategy: constants.Z_RLE };
+  return ratio > 0.4 && ratio > 0.95 * ratioWith(onlyRuns) ? onlyRuns : { level };
+}
+
+/**
+ * Wraps `chunks` in an uncompressed gzip stream, like gzip level 0 but several times faster. Two
+ * buffers alternate, so that a large database creates no garbage. An output chunk is therefore
+ * valid only until two more have been requested. The output length depends only on the input
+ * length, unless `flushes` passes each input chunk on at once.
  */
 export async function* gzipStored(
   chunks: AsyncIterable<Uint8Array>,
-  { blocksPerChunk = 4 } = {},
+  { blocksPerChunk = 4, flushes = false } = {},
 ): AsyncGenerator<Uint8Array> {
   let checksum = 0;
   let total = 0;
@@ -45,7 +68,7 @@ export async function* gzipStored(
     total += chunk.length;
     for (let at = 0; at < chunk.length; ) {
       at += blocks.add(chunk, at);
-      if (!blocks.isFull) continue;
+      if (!blocks.isFull && !(flushes && at === chunk.length)) continue;
       yield blocks.take();
       [blocks, spareBlocks] = [spareBlocks, blocks];
     }

@@ -6,6 +6,7 @@ import {
 import { ChunkReader, type TrailingBytes } from './chunk-reader.ts';
 import { decrypt, encryptionMagic, maxOverheadBytes } from './encryption.ts';
 import { type GunzipOptions, gunzip, gzipMagic } from './gunzip.ts';
+import { sealedMagic, unseal } from './sealed-chunks.ts';
 import type { SnapshotKey } from './snapshot-key.ts';
 
 const defaultMaxContentBytes = 64 * 2 ** 30;
@@ -37,6 +38,8 @@ export class Layers {
   key: SnapshotKey | null = null;
   /** True if the encrypted data says that its record has digests. */
   hasDigests = false;
+  /** True if the data was compressed and then encrypted in chunks. */
+  isSealed = false;
 
   constructor(options: LayersOptions) {
     this.#options = options;
@@ -52,6 +55,7 @@ export class Layers {
   async *#decrypted(reader: ChunkReader): AsyncGenerator<Uint8Array> {
     const { trailing = 'refuse' } = this.#options;
     if (!(await beginsWith(reader, encryptionMagic))) return yield* reader.rest();
+    if (await beginsWith(reader, sealedMagic)) return yield* this.#unsealed(reader);
     yield* decrypt(reader.rest(), {
       maxPlainBytes: this.maxContentBytes,
       trailing,
@@ -60,10 +64,21 @@ export class Layers {
       },
       pickKey: (plainBytes, preview) => {
         if (plainBytes === 0) throw emptySnapshotError();
-        this.key = pickKey(this.#options, preview);
+        this.key = pickKey(this.#options, (key) => this.#options.fits(preview(key)));
         return this.key;
       },
     });
+  }
+
+  #unsealed(reader: ChunkReader): AsyncIterable<Uint8Array> {
+    this.isSealed = true;
+    const content = unseal(reader, ({ keyId, hasDigests }) => {
+      const expectedKeyId = this.#options.expectedKeyId ?? keyId;
+      this.hasDigests = hasDigests;
+      this.key = pickKey({ ...this.#options, expectedKeyId }, ({ id }) => id === keyId);
+      return this.key;
+    });
+    return limitSize(content, this.maxContentBytes);
   }
 }
 
@@ -76,12 +91,12 @@ export async function isEncrypted(stored: AsyncIterable<Uint8Array>): Promise<bo
 }
 
 function pickKey(
-  { keys, expectedKeyId, fits }: LayersOptions,
-  preview: (key: SnapshotKey) => Uint8Array,
+  { keys, expectedKeyId }: LayersOptions,
+  opens: (key: SnapshotKey) => boolean,
 ): SnapshotKey {
   if (keys.length === 0)
     throw snapshotKeyError('The snapshot is encrypted, but no key was provided.');
-  const matchingKey = keys.find((key) => fits(preview(key)));
+  const matchingKey = keys.find(opens);
   if (matchingKey !== undefined) return matchingKey;
   const names = keys.map(({ id }) => id).join(', ');
   if (keys.some(({ id }) => id === expectedKeyId)) {

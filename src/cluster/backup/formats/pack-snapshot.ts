@@ -1,15 +1,17 @@
+import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import { corruptError } from '../../../base/errors/format-errors.ts';
 import { ByteCounter } from './byte-counter.ts';
 import { ContentCheck, type ContentSummary } from './content-check.ts';
 import { encrypt, markedIv } from './encryption.ts';
 import { gzip, gzipStored } from './gzip.ts';
+import { seal } from './sealed-chunks.ts';
 import type { SnapshotKey } from './snapshot-key.ts';
 
 /** Makes chunks of 1 MiB, because each write to the backup store has a fixed cost. */
 const blocksPerChunk = 16;
 
 export interface PackOptions {
-  /** Ignored for an encrypted snapshot, which is never compressed. */
+  /** With a key, Brotli takes the place of gzip. Releases before 0.6.0 cannot read that. */
   readonly compression: 'gzip' | 'none';
   /** Null for a snapshot that is not encrypted. */
   readonly key: SnapshotKey | null;
@@ -22,7 +24,7 @@ export interface PackOptions {
 export interface PackSummary extends ContentSummary {
   readonly storedBytes: number;
   readonly storedSha256: string;
-  readonly compression: 'gzip' | 'none';
+  readonly compression: SnapshotRecord['compression'];
   readonly encryptionKeyId: string | null;
 }
 
@@ -35,7 +37,7 @@ export interface PackedSnapshot {
 
 /**
  * Packs an etcd snapshot for the backup store. The result is always a gzip stream, whose content is
- * compressed, encrypted, or neither. Reading `stored` throws `E2D_SNAPSHOT_EMPTY` or
+ * compressed, encrypted, both or neither. Reading `stored` throws `E2D_SNAPSHOT_EMPTY` or
  * `E2D_SNAPSHOT_CORRUPT` if the content is not a complete database. Errors from `content` are
  * passed through.
  */
@@ -44,7 +46,8 @@ export function packSnapshot(
   options: PackOptions,
 ): PackedSnapshot {
   const { key } = options;
-  const compression = key === null ? options.compression : 'none';
+  const compression =
+    key !== null && options.compression === 'gzip' ? 'brotli' : options.compression;
   const counter = new ByteCounter();
   let summary: PackSummary | null = null;
 
@@ -63,13 +66,7 @@ export function packSnapshot(
   let contentSummary: ContentSummary | null = null;
 
   async function* stored(): AsyncGenerator<Uint8Array> {
-    const plain = checked();
-    const form = {
-      plainBytes: options.contentBytes,
-      ...(options.hasDigests && { iv: markedIv() }),
-    };
-    const inner = key === null ? plain : encrypt(plain, { key, ...form });
-    yield* counter.of(compression === 'gzip' ? gzip(inner) : gzipStored(inner, { blocksPerChunk }));
+    yield* counter.of(inLayers(checked(), options));
     if (contentSummary === null) return;
     const encryptionKeyId = key?.id ?? null;
     const storedBytes = counter.count;
@@ -84,4 +81,19 @@ export function packSnapshot(
       return summary;
     },
   };
+}
+
+function inLayers(
+  plain: AsyncIterable<Uint8Array>,
+  options: PackOptions,
+): AsyncIterable<Uint8Array> {
+  const { key, compression, contentBytes: plainBytes, hasDigests } = options;
+  if (compression === 'gzip') {
+    // Without flushing, data that compresses very well would look like a stalled upload.
+    return key === null
+      ? gzip(plain)
+      : gzipStored(seal(plain, key, options), { blocksPerChunk, flushes: true });
+  }
+  const form = { plainBytes, ...(hasDigests && { iv: markedIv() }) };
+  return gzipStored(key === null ? plain : encrypt(plain, { key, ...form }), { blocksPerChunk });
 }

@@ -1,3 +1,4 @@
+import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import { untilAborted } from '../../../adapters/object-stores/retry.ts';
 import { corruptError } from '../../../base/errors/format-errors.ts';
 import { noteSpentBuffer } from '../../../base/files/spent-buffers.ts';
@@ -42,8 +43,8 @@ export interface UnpackedSnapshot extends ContentSummary {
   readonly encryptionKeyId: string | null;
   /** Set if the encrypted data says that its record has digests. */
   readonly hasDigests?: true;
-  /** `gzip` when the stored form is smaller than the content. */
-  readonly compression: 'gzip' | 'none';
+  /** A gzip stream counts as `none` unless it is smaller than the content. */
+  readonly compression: SnapshotRecord['compression'];
 }
 
 /**
@@ -113,7 +114,7 @@ async function unpackInto(
   const compression = found.storedBytes < found.contentBytes ? 'gzip' : 'none';
   return {
     ...found,
-    compression,
+    compression: layers.isSealed ? 'brotli' : compression,
     encryptionKeyId: layers.key?.id ?? null,
     ...(layers.hasDigests && { hasDigests: true }),
   };

@@ -1,4 +1,4 @@
-import type { z } from 'zod';
+import { z } from 'zod';
 import type {
   Bounds,
   ObjectStore,
@@ -116,7 +116,7 @@ function parse<Value>(text: string, schema: z.ZodType<Value>, writer: string): R
   const version = versionOf(content);
   const parsed = schema.safeParse(content);
   if (parsed.success) return { ok: true, value: parsed.data };
-  if (typeof version === 'number' && version > 1) {
+  if (typeof version === 'number' && version > 1 && !knowsVersion(schema, version)) {
     // S1: a newer e2d wrote this object, so it may be valid.
     const problem = `has version ${version}, which this e2d does not support`;
     return { ok: false, problem, isBroken: false };
@@ -129,6 +129,12 @@ function parse<Value>(text: string, schema: z.ZodType<Value>, writer: string): R
   );
   return invalidObject(
     `does not match what ${writer} writes (${truncateText(issues[0] ?? 'unknown', 300)})`,
+  );
+}
+
+function knowsVersion(schema: z.ZodType, version: number): boolean {
+  return (
+    schema instanceof z.ZodObject && schema.shape['version']?.safeParse(version).success === true
   );
 }
 

@@ -27,7 +27,7 @@ const retentionSchema = z.object({
 });
 
 export const snapshotRecordSchema = z.object({
-  version: z.literal(1),
+  version: z.literal([1, 2]),
   id: z.string().min(1),
   takenAt: z.iso.datetime(),
   lineage: z.string().min(1),
@@ -79,7 +79,7 @@ export const snapshotRecordSchema = z.object({
   e2dVersion: z.string(),
   stored: content,
   content,
-  compression: z.enum(['gzip', 'none']),
+  compression: z.enum(['gzip', 'brotli', 'none']),
   encryptionKeyId: z.string().nullable(),
   encryptsAfter: z.string().exactOptional(),
   digests: z.string().exactOptional(),

@@ -65,7 +65,7 @@ export interface SaveSnapshotOptions extends SaveEnvironment, ScanOptions {
    * linearizable read from the source.
    */
   readonly past: StoredLineageState;
-  /** Ignored for an encrypted snapshot, which is never compressed. */
+  /** With a key, Brotli takes the place of gzip. Releases before 0.6.0 cannot read that. */
   readonly compression: 'gzip' | 'none';
   /** Null for a snapshot that is not encrypted. */
   readonly key: SnapshotKey | null;
@@ -240,7 +240,7 @@ function recordOf(
   const lineageSinceMs = previous === undefined ? takenAtMs : previous.lineageSinceMs;
   const startsEncryption = previous?.encryptionKeyId === null && packed.encryptionKeyId !== null;
   return {
-    version: 1,
+    version: packed.compression === 'brotli' ? 2 : 1,
     id,
     takenAt: utcSeconds(takenAtMs),
     lineage: describe.lineage,

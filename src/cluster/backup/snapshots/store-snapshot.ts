@@ -14,9 +14,11 @@ export async function storeSnapshot(
   snapshots: OpenSnapshots,
   { listing, ...options }: StoreSnapshotOptions,
 ): Promise<SnapshotRecord> {
-  const { config, catalogue, encryptionKey: key } = snapshots;
-  const { describe, signal } = options;
+  const { config, catalogue, encryptionKey: key, allReadVersion2 } = snapshots;
+  const { describe, source, signal } = options;
   await refuseDroppedEncryption(snapshots, { lineage: describe.lineage, key, listing, signal });
-  const compression = config.compression ? 'gzip' : 'none';
+  const isReadable = async () =>
+    key === null || (allReadVersion2?.(await source.members({ signal })) ?? true);
+  const compression = config.compression && (await isReadable()) ? 'gzip' : 'none';
   return saveSnapshot({ ...options, store: catalogue.store, compression, key });
 }

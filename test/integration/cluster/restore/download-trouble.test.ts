@@ -26,7 +26,8 @@ describe('a restore from S3 onto empty disks succeeds when', () => {
   let library: SnapshotLibrary;
 
   beforeAll(async () => {
-    library = await makeSnapshotLibrary();
+    // A compressed snapshot would end before the faults in its download begin.
+    library = await makeSnapshotLibrary(['--snapshot-compression=false']);
   });
 
   afterAll(() => library.remove());

@@ -31,7 +31,7 @@ async function encryptedBucket(...flags: string[]) {
 
 describe('a cluster that loses every process and disk is restored from encrypted S3', () => {
   test('twice, with unnamed nodes as docs/install.md starts them', async () => {
-    const { shelf } = await encryptedBucket();
+    const { shelf } = await encryptedBucket('--snapshot-compression=false');
     const cluster = createCluster(shelf, 3);
     for (const node of cluster.nodes) node.name = null;
     await cluster.startHealthy();
@@ -40,6 +40,7 @@ describe('a cluster that loses every process and disk is restored from encrypted
       cluster.nodes.map((node) => node.hasRecorded('its member', ({ reach }) => reach !== null)),
     );
     const lost = await loseAll(cluster, shelf, filled);
+    expect(lost.snapshot).toMatchObject({ version: 1, compression: 'none' });
     const machines = cluster.nodes.map(({ dataDir }) => join(dataDir, '../machine'));
     for (const machine of machines) cpSync(machine, `${machine}.old`, { recursive: true });
     cluster.start();
@@ -63,11 +64,12 @@ describe('a cluster that loses every process and disk is restored from encrypted
   });
 
   test('with compression, from one node into three and back', async () => {
-    const { server, shelf } = await encryptedBucket('--snapshot-compression', ...presumeLost);
+    const { server, shelf } = await encryptedBucket(...presumeLost);
     let cluster = createCluster(shelf, 1);
     await cluster.startHealthy();
     for (const size of [3, 1]) {
       const lost = await loseAll(cluster, shelf, await fillAndSnapshot(cluster, shelf));
+      expect(lost.snapshot).toMatchObject({ version: 2, compression: 'brotli' });
       expect(lost.snapshot.encryptionKeyId).not.toBeNull();
       const requestCount = server.requests.length;
       cluster = createCluster(shelf, size);

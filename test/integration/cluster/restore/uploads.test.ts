@@ -6,7 +6,8 @@ import { waitUntil } from '../../../support/wait-until.ts';
 import { expectAllIntact } from './intact-snapshots.ts';
 
 async function prepare(size: number) {
-  const { server, shelf } = await s3TestStore();
+  // A compressed snapshot would be too small for a slow upload.
+  const { server, shelf } = await s3TestStore(['--snapshot-compression=false']);
   onTestFinished(() => server.close());
   const cluster = new TestCluster({ size, flags: shelf.flags });
   onTestFinished(() => cluster.destroy());

@@ -17,7 +17,7 @@ describe('with a URL', () => {
   test('everything else has a default', async () => {
     expect(await snapshotsOf({})).toEqual({
       url: 's3://bucket/prefix',
-      compression: false,
+      compression: true,
       encryptionKeyFile: null,
       readKeyFiles: [],
       intervalMs: 60_000,
@@ -61,7 +61,7 @@ describe('with a URL', () => {
   test('every option can be set', async () => {
     const flags = {
       'snapshot-interval': '30s',
-      'snapshot-compression': 'true',
+      'snapshot-compression': 'false',
       'snapshot-keep-all': '0',
       'snapshot-keep-hourly': '2d',
       'snapshot-keep-daily': '2y',
@@ -82,7 +82,7 @@ describe('with a URL', () => {
     };
     expect(await snapshotsOf(flags)).toMatchObject({
       intervalMs: 30_000,
-      compression: true,
+      compression: false,
       retention: { allMs: 0, hourlyMs: 172_800_000, dailyMs: 730 * 86_400_000, count: 500 },
       verifyIntervalMs: 86_400_000,
       restorePolicy: 'manual',
@@ -207,11 +207,9 @@ describe('warns about options that have no effect', () => {
     expect(await warningsOf({ 'snapshot-backup-url': space, ...keys })).toEqual([]);
   });
 
-  test('compression with encryption', async () => {
+  test('none for compression with encryption', async () => {
     const flags = { ...url, 'snapshot-compression': 'true' };
-    expect(await warningsOf({ ...flags, 'snapshot-encryption-key-file': 'own.key' })).toEqual([
-      '--snapshot-compression has no effect on encrypted snapshots.',
-    ]);
+    expect(await warningsOf({ ...flags, 'snapshot-encryption-key-file': 'own.key' })).toEqual([]);
   });
 });
 

@@ -30,7 +30,7 @@ const nodeFlags = {
   's3-kms-key-id': 'kms-1',
   'aws-access-key': 'hunter1',
   'aws-secret-key': 'hunter2',
-  'snapshot-compression': 'true',
+  'snapshot-compression': 'false',
   'snapshot-encryption-key-file': key.path,
   'snapshot-decryption-key-file': join(stateDir, 'in-another-container'),
 };
@@ -81,7 +81,7 @@ test.each(['save', `save --snapshot-backup-url ${url}/`, 'save --snapshot-encryp
     const { config, missing } = await choose(line);
     expect(config.store.s3).toEqual(nodeS3);
     expect(config).toMatchObject({
-      compression: true,
+      compression: false,
       encryptionKeyFile: key,
       readKeyFiles: [key],
     });
@@ -91,10 +91,10 @@ test.each(['save', `save --snapshot-backup-url ${url}/`, 'save --snapshot-encryp
 
 test('the command’s own flags take precedence', async () => {
   await runNode();
-  const off = '--s3-host-style=false --snapshot-compression=false --snapshot-encryption=false';
+  const off = '--s3-host-style=false --snapshot-compression=true --snapshot-encryption=false';
   const { config } = await choose(`save --s3-region us-west-1 ${off}`);
   expect(config.store.s3).toEqual({ ...nodeS3, region: 'us-west-1', isHostStyle: undefined });
-  expect(config).toMatchObject({ compression: false, encryptionKeyFile: null });
+  expect(config).toMatchObject({ compression: true, encryptionKeyFile: null });
   const own = await choose('save --snapshot-encryption-key-file own.key');
   expect(own.config.encryptionKeyFile?.path).toBe('/srv/own.key');
 });
@@ -107,7 +107,7 @@ test.each([
   await runNode();
   const { config, missing } = await choose(`save ${flags}`, env);
   expect(config.store.s3).toEqual({ endpoint, region: null, ...noKeys });
-  expect(config).toMatchObject({ compression: false, encryptionKeyFile: null, readKeyFiles: [] });
+  expect(config).toMatchObject({ compression: true, encryptionKeyFile: null, readKeyFiles: [] });
   expect(missing).toEqual([]);
 });
 

@@ -59,6 +59,20 @@ describe.each([
   });
 });
 
+test('gzip joins blocks of any kind, and only stores those that do not compress', async () => {
+  const noise = randomBytes(2 ** 20);
+  const padded = Buffer.from(noise);
+  for (let at = 0; at < padded.length; at += 4096) padded.fill(0, at, at + 1024);
+  const content = Buffer.concat([noise, Buffer.alloc(2 ** 20, text), padded, noise]);
+  const zipped = await joined(gzip(chunksOf(content)));
+  const unzipped = execFileSync('gzip', ['-dc'], { input: zipped, maxBuffer: 2 ** 23 });
+  expect(unzipped.equals(content)).toBe(true);
+  expect((await joined(gunzip(chunksOf(zipped)))).equals(content)).toBe(true);
+  expect(zipped.length).toBeLessThan(2.8 * 2 ** 20);
+  // After a search without result, zlib would write much shorter stored blocks.
+  expect(zipped.includes(noise.subarray(0, 60_000))).toBe(true);
+});
+
 describe('gunzip', () => {
   test('reads other compression levels, and headers with a name, a comment and a checksum', async () => {
     for (const level of [0, 1, 6, 9]) {

@@ -71,7 +71,7 @@ describe('a packed snapshot', () => {
     for (const compression of compressions) {
       const { inner, stored } = await layers(compression, true);
       expect(inner.subarray(0, 10).toString()).toBe('ENCRYPTED:');
-      expect(stored.length).toBeGreaterThan(content.length);
+      expect(stored.length > content.length).toBe(compression === 'none');
     }
   });
 
@@ -110,6 +110,7 @@ describe('a packed snapshot', () => {
 describe('memory', () => {
   test.each([
     ['none', keyOf(1)],
+    ['gzip', keyOf(1)],
     ['gzip', null],
     ['none', null],
   ] as const)('stays the same for 300 MB (%s, %o)', async (compression, key) => {

@@ -199,8 +199,8 @@ describe('an unusable snapshot is skipped with a message', () => {
     [
       'from a later version',
       recordKey(id),
-      JSON.stringify({ ...record, version: 2 }),
-      'its e2d.json has version 2, which this e2d does not support.',
+      JSON.stringify({ ...record, version: 3 }),
+      'its e2d.json has version 3, which this e2d does not support.',
     ],
     [
       'invalid in one field',
@@ -225,8 +225,9 @@ describe('an unusable snapshot is skipped with a message', () => {
   });
 
   test.each([
-    ['S1: a later e2d wrote its record', { version: 2, format: 'new' }, 1],
-    ['its record has the current version but is malformed', { version: 1 }, 0],
+    ['S1: a later e2d wrote its record', { version: 3, format: 'new' }, 1],
+    ['its record has the current version but is malformed', { version: 2 }, 0],
+    ['its record has the first version but is malformed', { version: 1 }, 0],
   ])('and may cast doubt on an older one when %s', async (_, content, doubts) => {
     const older = buildRecord({ takenAtMs: NOW_MS - HOUR_MS, revision: 50 });
     const store = new MemoryStore({ ...objectsOf(older), ...objectsOf(record) });

@@ -1,0 +1,56 @@
+/** Snapshots are compressed in independent blocks of this size. It is part of the stored format. */
+export const blockBytes = 2 ** 20;
+/** Keeps two cores busy, and leaves one of Node's four pool threads for files. */
+const maxJobs = 3;
+
+export interface Block {
+  readonly bytes: Buffer;
+  readonly index: number;
+  /** Only the last block is short, and it can be empty. */
+  readonly isLast: boolean;
+}
+
+/** Converts several blocks at a time. A block is valid until its conversion has finished. */
+export function mapBlocks<Result>(
+  chunks: AsyncIterable<Uint8Array>,
+  convert: (block: Block) => Promise<Result>,
+): AsyncGenerator<Result> {
+  return mapAhead(blocksOf(chunks), convert);
+}
+
+/** Converts several items at a time, and yields the results in order. */
+export async function* mapAhead<Item, Result>(
+  items: AsyncIterable<Item>,
+  convert: (item: Item) => Promise<Result>,
+): AsyncGenerator<Result> {
+  const jobs: Promise<Result>[] = [];
+  for await (const item of items) {
+    const job = convert(item);
+    // Avoids an unhandled rejection before the job's turn.
+    job.catch(() => undefined);
+    jobs.push(job);
+    if (jobs.length === maxJobs) yield* jobs.splice(0, 1);
+  }
+  yield* jobs;
+}
+
+/** Reuses its buffers, so that a large database creates less garbage. */
+async function* blocksOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Block> {
+  const buffers: Buffer[] = [];
+  let bytes: Buffer = Buffer.allocUnsafeSlow(blockBytes);
+  let [index, filled] = [0, 0];
+  for await (const chunk of chunks) {
+    for (let at = 0; at < chunk.length; ) {
+      const part = chunk.subarray(at, at + blockBytes - filled);
+      bytes.set(part, filled);
+      at += part.length;
+      filled += part.length;
+      if (filled < blockBytes) continue;
+      yield { bytes, index, isLast: false };
+      buffers[index % maxJobs] = bytes;
+      [index, filled] = [index + 1, 0];
+      bytes = buffers[index % maxJobs] ?? Buffer.allocUnsafeSlow(blockBytes);
+    }
+  }
+  yield { bytes: bytes.subarray(0, filled), index, isLast: true };
+}
