@@ -7,6 +7,7 @@ import {
   elementBytes,
   leafFlag,
   maxDepth,
+  maxPageBytes,
   pageHeaderBytes,
 } from './bolt-layout.ts';
 import { InvalidDatabase } from './bolt-tree.ts';
@@ -138,6 +139,7 @@ export class BoltScan {
     const header = (id - this.#firstInWindow) * pageSize;
     const pages = 1 + this.#window.getUint32(header + 12, true);
     if (idAt(this.#window, header) !== id || id + pages > pageCount) throw invalidPage(id);
+    if (pages * pageSize > maxPageBytes) throw invalidPage(id);
     for (let one = id; one < id + pages; one += 1) {
       if (this.#isVisited[one] === 1) throw invalidPage(one);
       this.#isVisited[one] = 1;

@@ -1,10 +1,8 @@
 import { headBytes, type Meta, newestMetaIn } from './bolt-file.ts';
-import { branchFlag, leafFlag } from './bolt-layout.ts';
+import { branchFlag, leafFlag, maxPageBytes } from './bolt-layout.ts';
 import { idAt, type ScannedPage } from './bolt-scan.ts';
 import { InvalidDatabase } from './bolt-tree.ts';
 
-/** A leaf holds up to four large values, and etcd advises against requests above 10 MiB. */
-const maxPageBytes = 512 * 2 ** 20;
 /** Free pages rarely overlap. Without a limit, crafted ones could take quadratic time. */
 const maxOverlap = 16;
 

@@ -1,6 +1,13 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { type Meta, newestMeta, readAt } from './bolt-file.ts';
-import { branchFlag, elementBytes, leafFlag, maxDepth, pageHeaderBytes } from './bolt-layout.ts';
+import {
+  branchFlag,
+  elementBytes,
+  leafFlag,
+  maxDepth,
+  maxPageBytes,
+  pageHeaderBytes,
+} from './bolt-layout.ts';
 
 /** A page with its overflow pages, or an inline page in a bucket's value. */
 export type Page = Buffer;
@@ -52,7 +59,7 @@ export class Tree {
     if (id >= pageCount) throw throwDamaged();
     const header = await readAt(this.#file, id * pageSize, pageHeaderBytes);
     const pages = 1 + (header?.readUInt32LE(12) ?? 0);
-    if (id + pages > pageCount) throw throwDamaged();
+    if (id + pages > pageCount || pages * pageSize > maxPageBytes) throw throwDamaged();
     return (await readAt(this.#file, id * pageSize, pages * pageSize)) ?? throwDamaged();
   }
 
