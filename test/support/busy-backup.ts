@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import type { StoredEvent, StoredRevision } from '../../machines/backup/change-log-segments.ts';
+import type { Proof } from '../../machines/backup/digests.ts';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import { createEtcdEndpoint } from '../../src/adapters/etcd/client/create-endpoint.ts';
 import type { ObjectStore, OpenStore } from '../../src/adapters/object-stores/object-store.ts';
@@ -43,31 +44,38 @@ export async function saveEmptySnapshot(
 }
 
 /** Saves a snapshot of a running etcd, and returns its record. */
-export async function saveSnapshotOf(
+async function saveSnapshotOf(
   url: string,
   options: Pick<SaveSnapshotOptions, 'store' | 'key' | 'compression'>,
 ): Promise<SnapshotRecord> {
   const endpoint = createEtcdEndpoint(url);
   try {
-    return await saveSnapshot({
-      source: snapshotSourceOf(endpoint),
-      ...options,
-      describe: {
-        lineage: 'busy',
-        parent: null,
-        requiredSize: 1,
-        e2dVersion: 'test',
-        retention: { allMs: 0, hourlyMs: 0, dailyMs: 0, count: null },
-        trigger: 'request',
-      },
-      past: { newest: null, isInDoubt: false },
-      signal,
-      wallTime: () => new Date(),
-      randomSuffix: () => '123456',
-    });
+    return await saveSnapshotFrom(snapshotSourceOf(endpoint), options);
   } finally {
     endpoint.close();
   }
+}
+
+export function saveSnapshotFrom(
+  source: SaveSnapshotOptions['source'],
+  options: Pick<SaveSnapshotOptions, 'store' | 'key' | 'compression' | 'onScanned'>,
+): Promise<SnapshotRecord> {
+  return saveSnapshot({
+    source,
+    ...options,
+    describe: {
+      lineage: 'busy',
+      parent: null,
+      requiredSize: 1,
+      e2dVersion: 'test',
+      retention: { allMs: 0, hourlyMs: 0, dailyMs: 0, count: null },
+      trigger: 'request',
+    },
+    past: { newest: null, isInDoubt: false },
+    signal,
+    wallTime: () => new Date(),
+    randomSuffix: () => '123456',
+  });
 }
 
 /** Makes up the change log of a busy Kubernetes cluster, without etcd and without files. */
@@ -111,7 +119,10 @@ export class BusyLog {
   }
 
   /** Encodes the next segment, as a node would store it. */
-  async segment(changes: readonly StoredRevision[]): Promise<readonly [string, Buffer]> {
+  async segment(
+    changes: readonly StoredRevision[],
+    proof?: Proof,
+  ): Promise<readonly [string, Buffer]> {
     const hash = this.#hash;
     const { lineage, snapshotId: snapshot } = this.start;
     const [first, before] = [hash.revision + 1, hash.point.mark];
@@ -125,7 +136,7 @@ export class BusyLog {
     }
     hash.seal();
     const events = changes.reduce((sum, change) => sum + change.events.length, 0);
-    text += jsonLine({ last: hash.revision, after: hash.digest, events });
+    text += jsonLine({ last: hash.revision, after: hash.digest, events, proof });
     const name = { first, last: hash.revision, before, after: hash.point.mark };
     const key = segmentKey(this.start, { ...name, seenMs: changes.at(-1)?.seen.toMs ?? 0 });
     this.#nowMs += 5_000;
