@@ -85,7 +85,7 @@ async function build(plan: RestorePlan, context: BuildContext): Promise<BuiltFil
     },
   });
   printWarnings(fetched.warnings, invocation);
-  const bump = isRebuilt ? await prepare(plan, context).catch(throwAsDamage) : null;
+  const bump = isRebuilt ? await prepare(plan, fetched, context).catch(throwAsDamage) : null;
   const built = isRebuilt ? await readDatabaseState(file) : null;
   printWarnings(exportWarnings({ entry, stored, built }), invocation);
   const { sha256, hasTrailer, verifiedRevision } = fetched;
@@ -102,6 +102,7 @@ function bumpAmount(invocation: Invocation): number | undefined {
 
 async function prepare(
   { entry }: RestorePlan,
+  { verifiedRevision, verifiedDigest }: FetchedPlan,
   context: BuildContext,
 ): Promise<RevisionBump | null> {
   const { invocation, to: file, workDir, backup, signal } = context;
@@ -113,7 +114,9 @@ async function prepare(
     amount === undefined ? null : revisionBumpFor(point, amount, await readStoredRevisions(backup));
   context.onDefragment(size);
   const binaries = () => etcdFor(entry, context);
-  const preparing = prepareExport({ file, workDir, binaries, bumpTo: bump?.revision, signal });
+  const digest = verifiedRevision === point.revision ? verifiedDigest : undefined;
+  const bumpTo = bump?.revision;
+  const preparing = prepareExport({ file, workDir, binaries, bumpTo, digest, signal });
   await traced('defragmentation', preparing);
   return bump;
 }

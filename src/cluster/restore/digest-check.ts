@@ -9,9 +9,8 @@ import type { BackupReader } from '../backup/listing/backup-reader.ts';
 /** Computes the digests of the database that was built, from a revision on if it still has it. */
 type Scan = (from: number) => Promise<Pick<KeyDigests, 'first' | 'at'>>;
 
-export interface DigestCheck {
-  /** The newest revision of the plan that has a digest. */
-  readonly revision: number;
+/** Has the newest digest of a plan. */
+export interface DigestCheck extends StoredDigest {
   /** Throws `DigestError` on a mismatch. Only then does it scan a second time. */
   compare(scan: Scan): Promise<void>;
 }
@@ -41,7 +40,7 @@ export async function digestCheckFor(
   if (expected === null) return null;
   const { revision, digest } = expected;
   return {
-    revision,
+    ...expected,
     async compare(scan) {
       if ((await scan(revision)).at(revision) === digest) return;
       throw await mismatchError(revision, { plan, snapshotRevision, newestUpTo }, scan);

@@ -55,6 +55,8 @@ export interface FetchedPlan {
   readonly seen: WriteTimeRange | null;
   /** S35: the revision at which the keys matched etcd's digest. Null if there was none. */
   readonly verifiedRevision: number | null;
+  /** The digest at that revision. */
+  readonly verifiedDigest?: string | undefined;
   /** The snapshot's hash, combined with that of the changes. Every node gets the same. */
   readonly sha256: string;
   /** True if the file ends with etcd's own SHA-256. */
@@ -89,16 +91,16 @@ export async function fetchPlan(
   if (isPinned && fileRevision > (revision ?? Infinity))
     throw new SnapshotTooNewError(fileRevision);
   const check = request.skipsVerification ? null : await checkFor(plan, request, fileRevision);
-  const verifiedRevision = check?.revision ?? null;
+  const verified = { verifiedRevision: check?.revision ?? null, verifiedDigest: check?.digest };
   const scan = (from: number) => {
     request.onVerify?.();
     const scanning = steps.digestsOfFile(request.to, { from, signal: request.signal });
     return traced('verification', scanning).catch(throwAsDamage);
   };
-  const afterReplay = verifiedRevision === fileRevision ? null : check;
+  const afterReplay = check?.revision === fileRevision ? null : check;
   if (afterReplay === null) await check?.compare(scan);
   if (ranges.length === 0 || revision === null || fileRevision >= revision)
-    return { ...snapshotOnly, verifiedRevision };
+    return { ...snapshotOnly, ...verified };
   const onRevision = (reached: number) =>
     request.onReplay?.({ done: reached - fileRevision, total: revision - fileRevision });
   onRevision(fileRevision);
@@ -112,10 +114,15 @@ export async function fetchPlan(
   const replaying = replay(ranges, replayRequest, steps);
   const { digest, ...replayed } = await traced('replay', replaying);
   await afterReplay?.compare(scan);
+  if (check?.revision === fileRevision) {
+    // S35: the file was rewritten since the comparison. A long replay compacts that revision.
+    const built = await scan(fileRevision);
+    if (built.first <= fileRevision) await check.compare(async () => built);
+  }
   const sha256 = createHash('sha256')
     .update(`${contentSha256} ${revision} ${digest}`)
     .digest('hex');
-  return { ...replayed, sha256, hasTrailer: false, verifiedRevision };
+  return { ...replayed, sha256, hasTrailer: false, ...verified };
 }
 
 /** S34: a plan can continue an encrypted snapshot with the change log of another one. */

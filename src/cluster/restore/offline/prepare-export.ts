@@ -23,6 +23,8 @@ export interface ExportRequest {
   readonly binaries: () => Promise<EtcdBinaries>;
   /** S5: the revision to raise the database to. */
   readonly bumpTo: number | undefined;
+  /** The digest of the file's last revision, if the caller has just computed it. */
+  readonly digest?: string | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -34,7 +36,7 @@ export async function prepareExport(request: ExportRequest): Promise<void> {
   const { file, workDir, bumpTo, signal } = request;
   const { revision } = await readDatabaseEnd(file);
   const scan = () => digestsOfFile(file, { from: Infinity, signal });
-  const digest = (await scan()).at(revision);
+  const digest = request.digest ?? (await scan()).at(revision);
   const directory = await makeScratchDirectory(workDir);
   try {
     if (await isKnownStorage(file)) {

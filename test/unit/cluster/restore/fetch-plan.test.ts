@@ -20,6 +20,7 @@ const file = {
   first: 0,
   scans: 0,
   compacts: false,
+  losesKeys: false,
   unpacked: {},
 };
 const digestOf = (revision: number) => String(revision).padStart(16, '0');
@@ -32,6 +33,7 @@ const steps = {
   replayChanges: async ({ changes, forgetBefore }: ReplayRequest) => {
     for await (const run of changes) file.revision = run.at(-1)?.revision ?? file.revision;
     if (file.compacts) file.first = Math.min(file.revision, forgetBefore?.() ?? 0);
+    if (file.losesKeys) file.wrongId = file.id;
     return file.revision;
   },
   digestsOfFile: async (_: string, { from }: { from: number }) => {
@@ -45,7 +47,7 @@ const steps = {
 let store: BackupFixture;
 beforeEach(() => {
   store = new BackupFixture();
-  Object.assign(file, { wrongId: '', scans: 0, compacts: false, unpacked: {} });
+  Object.assign(file, { wrongId: '', scans: 0, compacts: false, losesKeys: false, unpacked: {} });
 });
 
 function proofOf(first: number, last: number, wrongFrom = Infinity): Proof {
@@ -116,6 +118,12 @@ test.each([pending, undefined])('S35: an end without digests is compared earlier
   await log(snapshotAt(10), proofOf(11, 15), end, end);
   expect(await restore().catch(String)).toBe(15);
   expect(file.revision).toBe(25);
+});
+
+test('S35: a replay must not change the keys of the snapshot', async () => {
+  file.losesKeys = true;
+  await log(snapshotAt(10), undefined);
+  expect(await restore().catch((error) => error.code)).toBe(code);
 });
 
 test('a replay still compacts if only the snapshot has a digest', async () => {
