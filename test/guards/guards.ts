@@ -2,6 +2,7 @@ import type { RuleId } from '../../machines/rules.ts';
 import { adoptionGuards } from './adoption-guards.ts';
 import { autoScalingGuards } from './auto-scaling-guards.ts';
 import { backupOnlyGuards } from './backup-only-guards.ts';
+import { builderGuards } from './builder-guards.ts';
 import { compactionGuards } from './compaction-guards.ts';
 import { copyGuards } from './copy-guards.ts';
 import { corpusGuards } from './corpus-guards.ts';
@@ -49,6 +50,7 @@ export const guards: readonly Guard[] = [
   ...restoreGuards,
   ...restoreFromGuards,
   ...exportGuards,
+  ...builderGuards,
   ...verificationGuards,
   ...compactionGuards,
   ...membershipGuards,

@@ -29,13 +29,17 @@ export function hasCommit(commit: string): boolean {
   return spawnSync('git', ['cat-file', '-e', commit], { cwd: project }).status === 0;
 }
 
-/** Builds a release in a directory, with the current packages. Returns the command that runs it. */
-export function buildRelease(commit: string, directory: string): Promise<readonly string[]> {
+export function extractRelease(commit: string, directory: string): void {
   const archive = execFileSync('git', ['archive', commit, 'src', 'machines', 'package.json'], {
     cwd: project,
     maxBuffer: 2 ** 30,
   });
   execFileSync('tar', ['-x', '-C', directory], { input: archive });
   symlinkSync(join(project, 'node_modules'), join(directory, 'node_modules'));
+}
+
+/** Builds a release in a directory, with the current packages. Returns the command that runs it. */
+export function buildRelease(commit: string, directory: string): Promise<readonly string[]> {
+  extractRelease(commit, directory);
   return bundleProgram(join(directory, 'src/cli/main.ts'), join(directory, 'dist'));
 }

@@ -1,6 +1,5 @@
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { elementBytes } from '../../../adapters/etcd/data-dir/bolt-layout.ts';
 import {
   BoltWriter,
   bucketValue,
@@ -17,6 +16,7 @@ import {
   requireSpaceForBatch,
 } from '../offline/replay.ts';
 import type { Lease } from '../offline/replayed-leases.ts';
+import { BatchLimit } from './batch-limit.ts';
 import { RecordIndex } from './record-index.ts';
 import { rewriteDatabase } from './rewrite-database.ts';
 import { encodeRecord, recordName } from './stored-form.ts';
@@ -48,6 +48,7 @@ export async function buildDatabase(replay: Replay): Promise<void> {
     do {
       const from = compactionRevisionOf(replay);
       await addBatch({ writer, records, index, newLeases: added.leases }, replay);
+      replay.onProgress?.(feed.revision);
       // The next call would forget this batch's history anyway.
       compactTo = feed.isDone ? from : compactionRevisionOf(replay);
     } while (!feed.isDone && (await canContinue()));
@@ -70,9 +71,10 @@ async function addBatch(
   { feed, leases, batchBytes, onProgress, signal }: Replay,
 ): Promise<void> {
   const out = new MessageWriter();
-  for (let bytes = 0; bytes < batchBytes; ) {
+  for (const limit = new BatchLimit(batchBytes); ; ) {
     const change = feed.nextWithoutWaiting() ?? (await feed.next());
-    if (change === null) break;
+    if (change === null) return;
+    if (!limit.admits(change.events)) return feed.putBack();
     const { revision, events } = change;
     if (events.length === 0) throw mismatchError(revision);
     for (const lease of leases.add(change).added) newLeases.push(lease);
@@ -84,12 +86,10 @@ async function addBatch(
       const name = recordName(revision, position, isDeletion);
       const value = encodeRecord(out, revision, event);
       records.add(name, value);
-      bytes += elementBytes + name.length + value.length;
       if (!writer.isFull) continue;
       await writer.flush();
       signal.throwIfAborted();
       onProgress?.(revision);
     }
   }
-  onProgress?.(feed.revision);
 }

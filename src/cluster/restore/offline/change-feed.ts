@@ -56,6 +56,12 @@ export class ChangeFeed {
     }
   }
 
+  /** The change that was just handed out will be the next one again. */
+  putBack(): void {
+    this.#position -= 1;
+    this.revision -= 1;
+  }
+
   async close(): Promise<void> {
     await this.#changes.return?.();
   }

@@ -20,15 +20,19 @@ const markMismatch = message([
   [[operationFields.put, [[1, mismatchKey]]]],
 ]);
 
-/** Writes the `TxnRequest` that repeats one revision. It always creates exactly one revision. */
+/**
+ * Writes the `TxnRequest` that repeats one revision. It always creates exactly one revision.
+ * `BatchLimit` depends on its size without `forApi`, which adapts it to the checks of etcd's API.
+ */
 export function writeTransaction(
   out: MessageWriter,
   events: readonly StoredEvent[],
+  { forApi = true } = {},
 ): MessageWriter {
   const { hasOverlap, recreatedAt } = overlapsIn(events);
   out.encoded(noMismatchYet);
   writeConditions(out, events, recreatedAt);
-  if (hasOverlap) writeOverlapping(out, events, recreatedAt);
+  if (forApi && hasOverlap) writeOverlapping(out, events, recreatedAt);
   else for (const event of events) writeOperation(out, event);
   return out.encoded(markMismatch);
 }

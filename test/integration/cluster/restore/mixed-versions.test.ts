@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { readHashKv } from '../../../../src/adapters/etcd/client/hash-kv.ts';
 import { readKeysAt } from '../../../../src/adapters/etcd/data-dir/database-keys.ts';
 import { BackupProcess } from '../../../support/backup-process.ts';
 import { stableLeader, TestCluster } from '../../../support/cluster.ts';
@@ -163,6 +164,14 @@ describe.skipIf(!hasCommit(latestReleaseCommit))('an upgrade from the latest rel
       expect(await gateway.list(prefix)).toEqual(written);
       expect(await gateway.list('/mark')).toMatchObject([{ modRevision: last }]);
     }
+    // S4: each version has built its own database.
+    const revision = await mark(old);
+    const hashes = [];
+    for (const { gateway, endpoint } of cluster.nodes) {
+      await gateway.list('/mark');
+      hashes.push(await readHashKv(`http://${endpoint}`, undefined, { revision }));
+    }
+    expect(hashes).toEqual(hashes.map(() => hashes[0]));
   });
 
   test('S30: e2d backup leaves no gap, and the release restores what it writes', async () => {

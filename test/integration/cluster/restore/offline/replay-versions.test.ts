@@ -1,5 +1,6 @@
-import { readFile } from 'node:fs/promises';
+import { copyFile, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { Readable } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { locateEtcd } from '../../../../../src/adapters/etcd/binaries/locate.ts';
 import { readDatabaseHistory } from '../../../../../src/adapters/etcd/data-dir/database-end.ts';
@@ -11,12 +12,15 @@ import { callE2dJson } from '../../../../support/call-e2d.ts';
 import { editDatabase } from '../../../../support/edit-database.ts';
 import { cacheDir, etcdVersions } from '../../../../support/etcd-versions.ts';
 import { storeLikeEtcdManager } from '../../../../support/foreign-backup.ts';
+import { extractRelease, hasCommit, latestReleaseCommit } from '../../../../support/other-e2d.ts';
 import type { RandomHistory } from '../../../../support/random-history.ts';
+import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 import { judgeWithEtcd } from './judge-with-etcd.ts';
 import {
   base64,
   changeAt,
   enableAuthentication,
+  hashAt,
   liveHistory,
   putOf,
   touchKeysTwice,
@@ -34,6 +38,13 @@ function largeAt(revision: number) {
   const value = Buffer.alloc(1_500_000);
   const puts = Array.from({ length: 8 }, (_, index) => ({ ...putOf(`big-${index}`), value }));
   return changeAt(revision, puts);
+}
+
+function withCreateRevisions({ revision, events }: ReturnType<typeof changeAt>) {
+  return changeAt(
+    revision,
+    events.map((event) => ({ ...event, createRevision: revision })),
+  );
 }
 
 function useVersion(version: string) {
@@ -116,3 +127,36 @@ test.each([
   if (method === 'builder') await expectExported(file, version, 4);
   expect(await readDatabaseLeases(file)).toEqual(new Map([['5', 600]]));
 });
+
+test.skipIf(!hasCommit(latestReleaseCommit))(
+  'S4: the latest release builds the same history on etcd 3.4, where no bump hides it',
+  async () => {
+    const binaries = await useVersion(versions[0] ?? '');
+    const source = temporaryDirectory('released');
+    extractRelease(latestReleaseCommit, source);
+    const released = await import(join(source, 'src/cluster/restore/offline/replay-changes.ts'));
+    const before = (history: RandomHistory) => history.steps(20);
+    const live = await liveHistory('builder', { binaries, before, shortestTtl: 600 });
+    const { history, file, directory: workDir } = live;
+    await touchKeysTwice(history);
+    await history.steps(60);
+    const last = await history.close();
+    const small = (first: number, length: number) =>
+      Array.from({ length }, (_, at) => changeAt(first + at, [putOf(`small-${at}`)]));
+    for (const [batchBytes, more] of [
+      [1, []],
+      [20_000, small(last + 1, 1_000)],
+      [2 ** 27, [largeAt(last + 1), ...small(last + 2, 2)]],
+    ] as const) {
+      const all = [...history.changes, ...more.map(withCreateRevisions)];
+      const options = { batchBytes, forgetBefore: () => Infinity };
+      const revision = await live.replay(all, options);
+      const hash = () => live.serve((etcd) => hashAt(etcd, revision));
+      const built = await hash();
+      await copyFile(live.snapshot, file);
+      const request = { ...options, file, workDir, binaries, signal, integrity: 'trailer' };
+      await released.replayChanges({ ...request, changes: Readable.from([all]) });
+      expect(await hash(), `batches of ${batchBytes} bytes`).toEqual(built);
+    }
+  },
+);

@@ -1,7 +1,8 @@
-import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { readdir, readFile, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { StoredEvent } from '../../../../../machines/backup/change-log-segments.ts';
+import { encodeMeta, newestMetaIn } from '../../../../../src/adapters/etcd/data-dir/bolt-file.ts';
 import { findDatabaseDefect } from '../../../../../src/adapters/etcd/data-dir/check-database.ts';
 import { readCompactionMark } from '../../../../../src/adapters/etcd/data-dir/database-end.ts';
 import { RecordIndex } from '../../../../../src/cluster/restore/builder/record-index.ts';
@@ -69,6 +70,35 @@ test.each([
   const { replay } = await emptyDatabase();
   const outcome = await replay([[put('a')], events]).catch((error) => error);
   expect(outcome).toMatchObject({ code: 'E2D_CHAIN_BROKEN', lastGoodRevision: 2 });
+});
+
+// 0.5.0 makes a request of 90 bytes of each change. A full last batch keeps its history.
+test.each([
+  [180, 3],
+  [181, 4],
+])('S4: batches end where they do in 0.5.0, with %i bytes', async (batchBytes, mark) => {
+  const { file, replay } = await emptyDatabase();
+  const writes = [1, 2, 3, 4].map((version) => [put('a', version)]);
+  await replay(writes, { batchBytes, forgetBefore: () => Infinity });
+  expect(await readCompactionMark(file)).toBe(mark);
+});
+
+test.each(['key', 'meta'])('a page of "%s" that claims gigabytes is not read', async (bucket) => {
+  const { file, replay } = await emptyDatabase({ [bucket]: { damaged: Buffer.of(1) } });
+  const bytes = await readFile(file);
+  const meta = { ...(newestMetaIn(bytes) ?? expect.unreachable()), pageCount: 500_000 };
+  bytes.set(encodeMeta(meta, 2), 4096 + 16);
+  const damaged = bytes.subarray(bytes.indexOf('damaged') & -4096).subarray(0, 4096);
+  // Move the page to the end, so that it overlaps no other.
+  const [from, to] = [damaged.readUInt32LE(0), bytes.length / 4096];
+  bytes.writeUInt32LE(to, bytes.indexOf(`${bucket}${String.fromCharCode(from)}`) + bucket.length);
+  damaged.writeUInt32LE(to, 0);
+  damaged.writeUInt32LE(490_000, 12);
+  await writeFile(file, [bytes, damaged]);
+  await truncate(file, meta.pageCount * 4096);
+  const before = process.resourceUsage().maxRSS;
+  await expect(replay([[put('a')]])).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_CORRUPT' });
+  expect(process.resourceUsage().maxRSS - before).toBeLessThan(500_000);
 });
 
 test('damage in any bucket is blamed on the snapshot', async () => {
