@@ -49,6 +49,17 @@ export function damagedIn(poll: Poll, open: Contradiction | undefined): readonly
   return open?.hasMajority === false ? [...outvoted, ...membersThatAgree(poll)] : outvoted;
 }
 
+/** A new member copies the leader's data, so known damage must not gain votes by spreading. */
+export function withoutCopies(
+  votes: readonly Vote[],
+  damaged: readonly MemberId[],
+): readonly Vote[] {
+  const wrong = votes.filter(({ memberId, agrees }) => !agrees && damaged.includes(memberId));
+  return votes.filter(
+    ({ digest }) => digest === null || !wrong.some((one) => one.digest === digest),
+  );
+}
+
 export interface RevertEvidence {
   /** The member was seen at a lower position than the backup. */
   readonly isBehind: boolean;

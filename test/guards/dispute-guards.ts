@@ -4,6 +4,26 @@ const file = 'test/unit/cluster/backup/disputes/arbiter.test.ts';
 
 export const disputeGuards: readonly Guard[] = [
   {
+    id: 'S38-malformed',
+    rule: 'S38',
+    guard: 'a malformed database is checked with the other members',
+    prevents: 'A database that cannot be restored becomes the newest backup.',
+    file: 'src/cluster/backup/disputes/arbiter.ts',
+    find: 'problem instanceof InvalidDatabase',
+    without: 'false',
+    caughtBy: { file, test: 'is taken from another member' },
+  },
+  {
+    id: 'S38-spread',
+    rule: 'S38',
+    guard: 'copies of a damaged member have no vote',
+    prevents: 'Damage that has spread replaces the backup without a question.',
+    file: 'src/cluster/backup/disputes/arbiter.ts',
+    find: 'withoutCopies(votes, this.verdicts.damagedIn(seat))',
+    without: 'votes',
+    caughtBy: { file, test: 'have copied a damaged one' },
+  },
+  {
     id: 'S38-minority',
     rule: 'S38',
     guard: 'a member that the majority outvotes starts no history',

@@ -38,7 +38,12 @@ export interface Comparison extends Bounds {
   readonly reader: DigestReader;
   readonly clock: Clock;
   /** S38: it is told of each difference, and rejects if that is only one member's damage. */
-  readonly arbiter?: { ask(objection: Objection): Promise<unknown> } | undefined;
+  readonly arbiter?:
+    | {
+        ask(objection: Objection): Promise<unknown>;
+        refuseUnreadable(problem: unknown, read: Omit<Objection, 'keys'>): Promise<void>;
+      }
+    | undefined;
 }
 
 /** A member whose data does not continue the backup. */
@@ -128,7 +133,12 @@ export async function compareWithEnd(
     received?.after ?? end.point.revision,
     end.ahead ? lastRevisionOfRange(end.ahead) : 0,
   );
-  const keys = await reader.read(endpoint, { from: end.verified.revision, upTo: last, signal });
+  const keys = await reader
+    .read(endpoint, { from: end.verified.revision, upTo: last, signal })
+    .catch(async (problem: unknown) => {
+      await comparison.arbiter?.refuseUnreadable(problem, { endpoint, end, signal });
+      throw problem;
+    });
   if (received) keys.apply(received.changes);
   const verdict = await judge(end, keys, comparison);
   if (verdict === 'different') await comparison.arbiter?.ask({ endpoint, end, keys, signal });

@@ -3,9 +3,11 @@ import {
   majorityContradicts,
   membersThatAgree,
   type Poll,
+  withoutCopies,
 } from '../../../../machines/backup/disputes.ts';
 import type { Contradiction } from '../../../../machines/backup/snapshot-record.ts';
 import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
+import { InvalidDatabase } from '../../../adapters/etcd/data-dir/bolt-tree.ts';
 import { untilAborted } from '../../../adapters/object-stores/retry.ts';
 import type { LogSource } from '../change-log/log-source.ts';
 import { contradicts, type Objection } from '../digests/compare-history.ts';
@@ -95,6 +97,24 @@ export class Arbiter {
       throw new DamagedMemberError(endpoint.url);
   }
 
+  /**
+   * Throws `DamagedMemberError` if `problem` shows a malformed database, and a majority has the
+   * backup's data. Without that majority, the cause may be e2d's own reader.
+   */
+  async refuseUnreadable(problem: unknown, read: Omit<Question, 'keys'>): Promise<void> {
+    const { endpoint, end, signal } = read;
+    if (!(problem instanceof InvalidDatabase && 'memberList' in endpoint)) return;
+    const seat = { ...(await seatOf(endpoint, signal)), signal };
+    const others = await withOtherVoters(this.#deps.otherMembers, seat, (reached) =>
+      collectVotes(reached, verifiedPartOf(end), { ...this.#deps, signal }),
+    );
+    const votes = [{ memberId: seat.memberId, agrees: false, digest: null }, ...others];
+    if (!damagedIn({ voters: seat.voters.length, votes }, undefined).includes(seat.memberId))
+      return;
+    await this.verdicts.record([seat.memberId], { ...seat, isDamaged: true });
+    throw new DamagedMemberError(endpoint.url);
+  }
+
   isDamaged({ clusterId, memberId, voters }: Seat): boolean {
     return this.verdicts.damagedAmong(clusterId, voters).some(({ id }) => id === memberId);
   }
@@ -138,7 +158,7 @@ export class Arbiter {
         const [again] = await collectVotes([{ memberId, endpoint, hasQuorum: true }], end, deps);
         if (again?.agrees) return { voters, votes: [own] };
       }
-      return { voters, votes: [own, ...votes] };
+      return { voters, votes: [own, ...withoutCopies(votes, this.verdicts.damagedIn(seat))] };
     });
   }
 }

@@ -105,6 +105,8 @@ export class Review {
     if (dispute === undefined)
       return verdicts.record(agreeing, { clusterId, isDamaged: false, signal });
     if (agreeing.some((id) => damaged.includes(id))) return onOverruled();
+    // S38: the others may have copied the damaged member, so only an operator can confirm its data.
+    if (verdicts.damagedIn({ clusterId }).some((id) => agreeing.includes(id))) return;
     const votersThen = votersOf(dispute.since.record.members).map(({ id }) => id);
     if (!confirmsHistory(poll, votersThen)) return;
     // S38: a member with the whole earlier history also agrees with a revert to a part of it.

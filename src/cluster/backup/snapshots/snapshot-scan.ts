@@ -37,7 +37,7 @@ export class SnapshotScan {
   readonly #from: number;
   readonly #options: ScanOptions & Bounds;
   readonly #scan: DatabaseScan;
-  #hasFailed = false;
+  #failure: { readonly problem: unknown } | null = null;
 
   constructor(revision: number, options: ScanOptions, { signal }: Bounds) {
     const { scan = databaseScanIn(), storedEnd } = options;
@@ -59,6 +59,7 @@ export class SnapshotScan {
   async finish(position: LogPosition): Promise<ScanResult> {
     const { run, storedEnd, judgedBy, onScanned } = this.#options;
     const keys = await this.#attempt(() => this.#scan.finish());
+    if (this.#failure !== null) await this.#judgeFailure(this.#failure.problem);
     const first = Math.max(this.#revision, (keys?.revision ?? 0) - maxRecordedDigests);
     const range = keys?.range(first, keys.revision) ?? { first, digests: '' };
     const scanned = keys && storedEnd && { keys, position, end: storedEnd };
@@ -77,14 +78,22 @@ export class SnapshotScan {
     return this.#scan.discard();
   }
 
+  /** S38: a malformed database does not become the newest backup while other members are intact. */
+  async #judgeFailure(problem: unknown): Promise<void> {
+    const { storedEnd: end, judgedBy, signal, onScanFailed } = this.#options;
+    const member = judgedBy?.member;
+    if (end && member)
+      await member.arbiter.refuseUnreadable(problem, { endpoint: member.endpoint, end, signal });
+    onScanFailed?.(problem);
+  }
+
   async #attempt<T>(step: () => Promise<T>): Promise<T | null> {
-    if (this.#hasFailed) return null;
+    if (this.#failure !== null) return null;
     try {
       return await step();
     } catch (problem) {
       this.#options.signal.throwIfAborted();
-      this.#hasFailed = true;
-      this.#options.onScanFailed?.(problem);
+      this.#failure = { problem };
       return null;
     }
   }

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import type { EtcdEndpoint } from '../../../../../src/adapters/etcd/client/endpoint.ts';
 import { EtcdError } from '../../../../../src/adapters/etcd/client/etcd-error.ts';
+import { InvalidDatabase } from '../../../../../src/adapters/etcd/data-dir/bolt-tree.ts';
 import { KeyChanges, KeyDigests } from '../../../../../src/cluster/backup/digests/key-digests.ts';
 import type { ScanDatabase } from '../../../../../src/cluster/backup/digests/scan-database.ts';
 import { scriptedEndpoint } from '../../../adapters/etcd/scripted-endpoint.ts';
@@ -23,6 +24,9 @@ export function digestsOf(writes: readonly string[], first = 1): KeyDigests {
   return KeyDigests.of(changes, { first, revision: writes.length + 1 });
 }
 
+/** A write that makes the whole database unreadable. */
+export const brokenPage = 'page=broken';
+
 /** Reads the snapshots of a `ScriptedHistory`. */
 export const scanScripted: ScanDatabase = ({ from }) => {
   const chunks: Uint8Array[] = [];
@@ -31,6 +35,7 @@ export const scanScripted: ScanDatabase = ({ from }) => {
     async finish() {
       const text = Buffer.concat(chunks).toString('utf8', textStart, databaseBytes);
       const { writes, compacted } = JSON.parse(text);
+      if (writes.includes(brokenPage)) throw new InvalidDatabase('a page is invalid');
       return digestsOf(writes, Math.max(from, compacted));
     },
     discard: async () => undefined,

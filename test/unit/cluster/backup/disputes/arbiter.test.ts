@@ -15,7 +15,7 @@ import { saveStoppedDatabase } from '../../../../../src/cluster/shutdown/save-st
 import { MemoryStore } from '../../../../support/memory-store.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 import { load } from '../../../base/config/machine.ts';
-import { ScriptedHistory, scanScripted as scan } from '../digests/scripted-history.ts';
+import { brokenPage, ScriptedHistory, scanScripted as scan } from '../digests/scripted-history.ts';
 
 const { signal } = new AbortController();
 const patience = { timeout: 20_000, interval: 5 };
@@ -127,8 +127,10 @@ const continued = { history: 0, verdicts: ['1/1-damaged'], asks: false, offersUn
 const reverted = { history: 1, verdicts: [], asks: false, offersUndo: true };
 const disputed = { history: 1, verdicts: [], asks: true, offersUndo: false };
 const contradictions = [[damaged], [otherChanges], [lower]];
+const unreadable = [brokenPage, ...stored.slice(1)];
+const defects = [...contradictions, [unreadable]];
 
-test.each(contradictions)('S38: a snapshot is taken from another member: %j', async (writes) => {
+test.each(defects)('S38: a snapshot is taken from another member: %j', async (writes) => {
   const { set, writerAt, outcome, entries } = await backedUp(3);
   set(stored, writes);
   await expect(writerAt(1).take()).resolves.toMatchObject({ kind: 'taken', revision: 4 });
@@ -136,7 +138,7 @@ test.each(contradictions)('S38: a snapshot is taken from another member: %j', as
   expect(await entries()).toHaveLength(2);
 });
 
-test.each(contradictions)('S38: the log continues from another member: %j', async (writes) => {
+test.each(defects)('S38: the log continues from another member: %j', async (writes) => {
   const { set, writerAt, outcome, entries } = await backedUp(3);
   set(stored, writes);
   const writer = writerAt(1);
@@ -225,6 +227,24 @@ test('S38: a dispute lasts while a member has the writes that the others lost', 
   set(lower, lower, lower);
   await writer.review();
   expect(await outcome()).toMatchObject({ asks: false });
+});
+
+test('S30: a database that e2d cannot read on most members is still backed up', async () => {
+  const { set, writerAt, outcome } = await backedUp(3);
+  set(unreadable, unreadable);
+  await expect(writerAt(1).take()).resolves.toMatchObject({ kind: 'taken' });
+  expect(await outcome()).toEqual({ ...continued, verdicts: [] });
+});
+
+test('S38: members that have copied a damaged one are no majority', async () => {
+  const { set, writerAt, outcome } = await backedUp(3);
+  set(stored, damaged);
+  await writerAt(1).take();
+  set(damaged, damaged, damaged);
+  const writer = writerAt(0);
+  await writer.take();
+  await writer.review();
+  expect(await outcome()).toEqual({ ...disputed, verdicts: ['1/1-damaged'] });
 });
 
 test('S38: copies do not confirm a disputed history', () => {
