@@ -15,7 +15,7 @@ import type { Invocation } from '../command.ts';
 import { commandFlag, helpOf, usageError } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { endpointList } from './endpoints-flag.ts';
-import { endpointsVariable } from './pod-addresses.ts';
+import { endpointsInPod } from './pod-addresses.ts';
 
 /** The paths of the PEM files with which a command reaches etcd. */
 export type ClientFiles = {
@@ -52,7 +52,8 @@ export function externalEtcdOf(invocation: Invocation, settings: Settings): Exte
     throw usageError(problem, invocation);
   }
   const list =
-    (commandFlag('etcd-endpoints', invocation) as string) ?? endpointsVariable(environment.env);
+    (commandFlag('etcd-endpoints', invocation) as string) ??
+    endpointsInPod(variable('ENDPOINTS'), environment.env);
   const urls = urlsIn(list, { usesTls: (ca ?? certificate) !== undefined }, invocation);
   const login = loginOf(settings, variable, invocation);
   const credentials = async () => {

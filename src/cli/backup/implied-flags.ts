@@ -1,7 +1,7 @@
 import type { Environment } from '../../base/config/variables.ts';
 import { isBackupStateDir } from '../../node/backup-only/state-dir.ts';
 import type { Command, Invocation } from '../command.ts';
-import { endpointsVariable } from './pod-addresses.ts';
+import { endpointsInPod } from './pod-addresses.ts';
 
 const targets = ['etcd-endpoints', 'endpoint', 'host', 'client-addr', 'data-dir', 'state-dir'];
 
@@ -14,7 +14,8 @@ export async function impliedFlags(
   { flags, args }: Pick<Invocation, 'flags' | 'args'>,
   env: Environment,
 ): Promise<readonly string[]> {
-  const [endpoints, stateDir] = [endpointsVariable(env), env['E2D_STATE_DIR']];
+  const { ETCDCTL_ENDPOINTS: listed, E2D_STATE_DIR: stateDir } = env;
+  const endpoints = endpointsInPod(listed, env);
   const given = flags.given.filter(({ option }) => targets.includes(option));
   // Suggested commands repeat the implied state dir.
   const hasTarget =

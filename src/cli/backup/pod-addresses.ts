@@ -3,11 +3,10 @@ import type { Endpoint } from '../../base/config/node-config.ts';
 import type { Environment } from '../../base/config/variables.ts';
 
 /**
- * Reads `ETCDCTL_ENDPOINTS`, and adds `::1` for a preset. The variable cannot list both addresses,
+ * Adds `::1` to `ETCDCTL_ENDPOINTS` for a preset. The variable cannot list both addresses,
  * because many commands of etcdctl would then fail in the pod.
  */
-export function endpointsVariable(env: Environment): string | undefined {
-  const list = env['ETCDCTL_ENDPOINTS'] || undefined;
+export function endpointsInPod(list: string | undefined, env: Environment): string | undefined {
   const [, port] = /^https:\/\/127\.0\.0\.1:(\d+)$/.exec(list ?? '') ?? [];
   return port && env['POD_ETCD_ON_LOOPBACK'] ? `${list},https://[::1]:${port}` : list;
 }
