@@ -12,16 +12,25 @@ import { type E2dEntry, isBehind, isScheduled, takenAtMs } from './snapshot-orde
 
 type Contents = Pick<StoreContents, 'entries' | 'logs'>;
 
+export const forkMarkerPrefix = 'e2d.fork/';
+
+/** Names the object with which a writer marks a fork. Older releases ignore such nested objects. */
+export function forkMarkerKey({ record }: E2dEntry): string {
+  return `${forkMarkerPrefix}${record.lineage}/${record.ordinal}`;
+}
+
 /** Returns those snapshots without a key that a branch may need, with the reason to keep each. */
 export function possiblyForked(
   withoutKey: readonly E2dEntry[],
   contents: Contents,
+  forkMarkers: readonly string[] = [],
 ): ReadonlyMap<string, string> {
   // A key would show nothing more about a snapshot without digests.
   const sealed = new Set(withoutKey.filter(({ record }) => record.digests).map(({ id }) => id));
   const suspects = historiesIn(contents.entries)
     .filter(({ snapshots }) => snapshots.some(({ id }) => sealed.has(id)))
     .flatMap((history) => suspectsIn(history, contents))
+    .concat(withoutKey.filter((entry) => forkMarkers.includes(forkMarkerKey(entry))))
     .filter(({ id }) => sealed.has(id));
   return new Map(
     suspects.map(({ id, record }) => [
@@ -32,7 +41,7 @@ export function possiblyForked(
 }
 
 function suspectsIn({ lineage, snapshots }: History, { entries, logs }: Contents) {
-  // A writer that notices a fork marks it by starting a new ordinal.
+  // A writer that notices a fork also starts a new ordinal.
   if (snapshots[0]?.id !== snapshotsOf(entries, lineage)[0]?.id) return snapshots;
   const suspects: E2dEntry[] = [];
   for (const [at, entry] of snapshots.entries()) {

@@ -5,6 +5,19 @@ const readers = 'test/unit/cli/snapshot/forks.heavy.mocks.test.ts';
 
 export const forkGuards: readonly Guard[] = [
   {
+    id: 'S35-fork-marker',
+    rule: 'S35',
+    guard: 'pruning without the key keeps a marked fork',
+    prevents: 'One branch is pruned.',
+    file: 'src/cluster/backup/retention/prune.ts',
+    find: ', listing.forkMarkers',
+    without: '',
+    caughtBy: {
+      file: 'test/unit/cluster/backup/retention/without-key.test.ts',
+      test: 'the writer marks a fork',
+    },
+  },
+  {
     id: 'S35-planner-doubtful-end',
     rule: 'S35',
     guard: '"latest" asks if the last changes are unverified',

@@ -1,9 +1,12 @@
+import { isListedAsEncrypted } from '../../../../machines/backup/encryption.ts';
 import { latestHistoryOf } from '../../../../machines/backup/graph/graph.ts';
 import { continuityOf } from '../../../../machines/backup/planner/ranges.ts';
+import { forkMarkerKey } from '../../../../machines/backup/possible-forks.ts';
 import { utcSeconds } from '../../../../machines/backup/snapshot-id.ts';
 import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import type { ChangesReport, LineageGapReport } from '../../../../machines/status-report.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
+import { jsonBody } from '../../../adapters/object-stores/source.ts';
 import type { Clock } from '../../../base/clock/clock.ts';
 import { anyEtcdVersion, BackupReader } from '../listing/backup-reader.ts';
 import type { Listing } from '../listing/read-catalogue.ts';
@@ -97,7 +100,8 @@ export class ContinuityWatch {
     // A listing that runs during uploads can miss a segment and still show the next one.
     const first = await listLogs();
     const { backup, gapAfter } = first.gapAfter === null ? first : await listLogs();
-    await this.#forks?.check(followedId, { lineage, snapshots }, backup);
+    if (await this.#forks?.check(followedId, { lineage, snapshots }, backup))
+      await markFork(store, snapshots, { signal });
     const continuity = continuityIn(backup, lineage);
     const names = [...backup.contents.logs.values()].reduce(
       (sum, { listed, coverage }) => sum + listed.length + coverage.length,
@@ -132,6 +136,16 @@ export function continuityIn(backup: BackupReader, lineage: string, contents = b
     backup.requester(requester),
   );
   return { reachableFrom: unbrokenFromMs === null ? null : utcSeconds(unbrokenFromMs), ...rest };
+}
+
+/** S35: the snapshot with the new ordinal may come late, and a prune may lack the key. */
+async function markFork({ catalogue }: StoreView, snapshots: readonly E2dEntry[], bounds: Bounds) {
+  const [newest] = snapshots;
+  if (newest === undefined || !snapshots.some(isListedAsEncrypted)) return;
+  // The marker may exist already. That snapshot reports any other failure of the backup store.
+  await catalogue.store.objects
+    .create(forkMarkerKey(newest), jsonBody({}), bounds)
+    .catch(() => bounds.signal.throwIfAborted());
 }
 
 function keyOf(snapshots: readonly E2dEntry[]): string {

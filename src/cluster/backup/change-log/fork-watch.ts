@@ -34,8 +34,8 @@ export class ForkWatch {
     this.#deps = deps;
   }
 
-  /** The change logs of the history must have been listed. */
-  async check(followedId: string, whole: History, backup: BackupReader): Promise<void> {
+  /** The change logs of the history must have been listed. Returns true if it has branches. */
+  async check(followedId: string, whole: History, backup: BackupReader): Promise<boolean> {
     const { clock, onFork } = this.#deps;
     // A later ordinal has already settled any difference from the earlier ones.
     const ordinal = whole.snapshots[0]?.record.ordinal;
@@ -45,11 +45,15 @@ export class ForkWatch {
       if (result === 'unverified' || this.probed.size > maxCachedProbes) this.probed.delete(name);
     }
     const branches = await backup.branches(history, { lineages: [], etcdVersion: anyEtcdVersion });
-    if (branches.length > 1) return onFork(followedId);
+    if (branches.length > 1) {
+      onFork(followedId);
+      return true;
+    }
     const logs = history.snapshots.flatMap(({ id }) => backup.contents.logs.get(id) ?? []);
     const stored = largest(logs.flatMap((log) => [log.start.revision, newestIn(log)]));
     if (await this.#isBehind(stored))
       this.#behind ??= { followedId, stored, sinceMs: clock.nowMs() };
+    return false;
   }
 
   /** Reports a fork if etcd is still behind what an earlier check found in the backup store. */

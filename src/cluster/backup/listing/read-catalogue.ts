@@ -10,6 +10,7 @@ import {
   recordedRollbacks,
 } from '../../../../machines/backup/graph/rollback-records.ts';
 import { parseRetiredKeyName, type RetiredKey } from '../../../../machines/backup/key-change.ts';
+import { forkMarkerPrefix } from '../../../../machines/backup/possible-forks.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../../../../machines/backup/snapshot-entry.ts';
 import {
   parseSnapshotId,
@@ -80,6 +81,8 @@ export interface Listing {
   readonly verdicts?: readonly MemberVerdict[];
   /** Absent if there are none. */
   readonly rollbacks?: readonly RecordedRollback[];
+  /** Their object keys. Absent if there are none. */
+  readonly forkMarkers?: readonly string[];
   /** The restore tests that have started and may still be running. Absent if there are none. */
   readonly testMarkers?: readonly TestMarker[];
   /** Absent if there are none. */
@@ -210,6 +213,7 @@ export class Catalogue {
     const alive = objects.flatMap(({ key }) => parseAliveRecordKey(key) ?? []);
     const retiredKeys = objects.flatMap(({ key }) => parseRetiredKeyName(key) ?? []);
     const verdicts = objects.flatMap(({ key }) => parseMemberVerdictKey(key) ?? []);
+    const forkMarkers = objects.flatMap(({ key }) => (key.startsWith(forkMarkerPrefix) ? key : []));
     const testMarkers = objects.flatMap(({ key }) => parseTestMarkerKey(key) ?? []);
     const ordered = withAliveRecords(sortSnapshots(entries), alive, (lineage) =>
       listedShutdown(objects, lineage),
@@ -229,6 +233,7 @@ export class Catalogue {
       ...(verdicts.length > 0 && { verdicts }),
       ...(retiredKeys.length > 0 && { retiredKeys }),
       ...(rollbacks.length > 0 && { rollbacks }),
+      ...(forkMarkers.length > 0 && { forkMarkers }),
       ...(testMarkers.length > 0 && { testMarkers }),
       ...(hidden.warnings.length > 0 && { warnings: hidden.warnings }),
       names: [...found.map(({ id }) => id), ...(single === null ? [] : [single.name])].sort(),

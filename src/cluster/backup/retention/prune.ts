@@ -203,7 +203,7 @@ async function planPruning(
   const chained = new Set(changeLogs.keys());
   const keyIds = keys.map(({ id }) => id);
   const held = new Map([
-    ...possiblyForked(snapshotsWithoutKey(listing, keyIds), backup.contents),
+    ...possiblyForked(snapshotsWithoutKey(listing, keyIds), backup.contents, listing.forkMarkers),
     ...lastBeforeKeyChange(listing, { lineage, keyIds, chained }),
   ]);
   const retention = { ...request, ...backup.contents, policy, underTestId, chained, held };

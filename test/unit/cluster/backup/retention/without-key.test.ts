@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import { nameOfRetiredKey } from '../../../../../machines/backup/key-change.ts';
 import type { SnapshotRecord } from '../../../../../machines/backup/snapshot-record.ts';
+import { ContinuityWatch } from '../../../../../src/cluster/backup/change-log/continuity-watch.ts';
+import { ForkWatch } from '../../../../../src/cluster/backup/change-log/fork-watch.ts';
 import { SnapshotKey } from '../../../../../src/cluster/backup/formats/snapshot-key.ts';
 import { pruneStore } from '../../../../../src/cluster/backup/retention/prune.ts';
 import { second } from '../../../../support/built-backup.ts';
@@ -60,4 +62,20 @@ test('S34: the last backup of a replaced key stays until that key is given or re
   expect(await pruned(store, [oldKey])).toEqual([base.id, last.id]);
   store.objects.put(nameOfRetiredKey({ keyId: oldKey.id, upToMs: second(99) }), '{}');
   expect(await pruned(store)).toEqual([base.id, last.id]);
+});
+
+test('S35: the writer marks a fork that only the digests show', async () => {
+  // The fixture cannot encrypt, so the writer finds the fork among unencrypted snapshots.
+  const { store, base } = await backedUp();
+  await store.write(store.snapshotOf('abcdefghi'), 'abcdefghi|j');
+  const reverted = store.snapshotOf('abcdefghix');
+  await store.write(reverted, 'abcdefghix|y');
+  expect(await pruned(store)).toContain(base.id);
+  const clock = { nowMs: () => 0 };
+  const forks = new ForkWatch({ clock, onFork: () => undefined, revision: async () => 11 });
+  const watch = new ContinuityWatch(clock, () => reverted.id, forks);
+  const { signal } = new AbortController();
+  await watch.refresh(store.view, (await store.reader()).listing, { lineage: 'oak', signal });
+  expect(await pruned(store)).not.toContain(base.id);
+  expect((await store.reader()).listing.problems).toEqual([]);
 });
