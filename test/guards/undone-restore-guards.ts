@@ -8,6 +8,19 @@ const caughtBy = (test: string) => ({
 /** Guards for a lineage that continues after a restore has replaced it. */
 export const undoneRestoreGuards: readonly Guard[] = [
   {
+    id: 'S35-rollback-retried',
+    rule: 'S35',
+    guard: 'a refused rollback record is written later',
+    prevents: 'A total loss brings the discarded writes back.',
+    file: 'src/cluster/backup/manager.ts',
+    find: 'this.#rollbacks.noteQuorum(lineage, restored);',
+    without: '',
+    caughtBy: {
+      file: 'test/unit/tools/simulation/abandoned-rollback.test.ts',
+      test: 'is written after quorum',
+    },
+  },
+  {
     id: 'S35-rollback-recorded',
     rule: 'S35',
     guard: 'a rollback is recorded in the backup store before it serves',

@@ -24,7 +24,10 @@ const ofSnapshot = '-';
  * Returns the object key, which holds the whole record, or null if no operator chose a restore
  * point. Older releases ignore objects that are nested this deeply.
  */
-export function rollbackRecordKey({ id: lineage, snapshot }: BootstrapPlan): string | null {
+export function rollbackRecordKey({
+  id: lineage,
+  snapshot,
+}: Pick<BootstrapPlan, 'id' | 'snapshot'>): string | null {
   if (!snapshot?.isOrdered || snapshot.copy !== undefined || isOwnData(snapshot.id)) return null;
   const { id, revision, leftBehind, replaces, successor = replaces } = snapshot;
   if (successor === undefined && leftBehind === undefined) return null;

@@ -34,9 +34,9 @@ export interface SnapshotManager {
   restoreTestIsLate(): boolean;
   /** Returns this node's latest snapshot if a listing has shown that it is gone, or null. */
   missingSnapshotId(): string | null;
-  /** S33: returns the alive records to write, according to the latest read of the backup store. */
   /** S35: records a requested restore before it serves. A failure is only logged (S19). */
   recordRollback(plan: BootstrapPlan, signal: AbortSignal): Promise<void>;
+  /** S33: returns the alive records to write, according to the latest read of the backup store. */
   aliveRecordsDue(): DueAliveRecords | null;
   recordAlive(records: readonly AliveRecord[], signal: AbortSignal): Promise<void>;
   /** The most recent scheduled snapshot time, on the monotonic clock, or null. */

@@ -49,7 +49,7 @@ import { storeIdentityVerifier } from './listing/store-identity.ts';
 import { StoreMemory } from './listing/store-memory.ts';
 import { distrustUnencrypted } from './listing/unencrypted-backups.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
-import { recordRollback } from './record-rollback.ts';
+import { RollbackRecorder } from './record-rollback.ts';
 import { BackupHealth } from './reports/backup-health.ts';
 import { KeyChangeWatch } from './reports/key-change.ts';
 import { restoreTestStatus } from './reports/restore-test-status.ts';
@@ -90,6 +90,7 @@ export class StoreManager implements SnapshotManager {
   readonly #taker: SnapshotTaker;
   readonly #progress: SnapshotProgress;
   readonly #waits: StoreWaits;
+  readonly #rollbacks: RollbackRecorder;
   readonly #keys: KeyChangeWatch;
   #opened: OpenSnapshots | null = null;
   #opening: Promise<OpenSnapshots> | null = null;
@@ -136,10 +137,16 @@ export class StoreManager implements SnapshotManager {
       forks,
       deps.readLineageGap,
     );
+    this.#rollbacks = new RollbackRecorder({
+      ...deps,
+      open,
+      readSoon: () => this.#watch.readSoon(),
+    });
     this.#watch = new StoreWatch(deps, {
       open,
       continuity: this.#continuity,
       onGap: (gap) => changes.noteGap(gap),
+      afterRead: (...read) => this.#rollbacks.retry(...read),
       onReadByWriter: (...read) => this.#checkDisputes(...read),
       remember: (record) => memory.remember(record),
     });
@@ -268,7 +275,7 @@ export class StoreManager implements SnapshotManager {
   }
 
   recordRollback(plan: BootstrapPlan, signal: AbortSignal): Promise<void> {
-    return recordRollback(plan, { ...this.#deps, open: () => this.open() }, signal);
+    return this.#rollbacks.record(plan, signal);
   }
 
   /** A restore starts a new lineage, so this machine stops expecting the old lineage's snapshot. */
@@ -281,7 +288,9 @@ export class StoreManager implements SnapshotManager {
    * S1: marks a requested restore as chosen, so that an automatic restore repeats it. Until the
    * restored cluster has quorum, the nodes can still abandon it and continue the old one.
    */
-  async noteQuorumAfterRestore(lineage: string, { id, isOrdered }: PinnedSnapshot): Promise<void> {
+  async noteQuorumAfterRestore(lineage: string, restored: PinnedSnapshot): Promise<void> {
+    this.#rollbacks.noteQuorum(lineage, restored);
+    const { id, isOrdered } = restored;
     if (!isOrdered) return;
     const seen = await this.memory.newest().catch((error) => this.#deps.onProblem(textOf(error)));
     if (seen?.id !== id || seen.lineage !== lineage || seen.revision === undefined) return;

@@ -109,6 +109,7 @@ interface WatchedStore {
   readonly open: () => Promise<OpenSnapshots>;
   readonly continuity?: ContinuityWatch;
   readonly onGap?: (gap: ChangeLogGap) => void;
+  readonly afterRead?: (listing: Listing, signal: AbortSignal) => Promise<void>;
   /** Called after each read, while this node writes the backup. */
   readonly onReadByWriter?: (listing: Listing, lineage: string, signal: AbortSignal) => void;
   /** Records the newest snapshot on this machine. */
@@ -339,6 +340,7 @@ export class StoreWatch {
     // The tracker lists only new names, so only this listing shows the loss of an older segment.
     const olderGap = await this.#store.continuity?.refresh(store, listing, { lineage, signal });
     if (olderGap) this.#store.onGap?.(olderGap);
+    await this.#store.afterRead?.(listing, signal);
   }
 
   #noteMissing(id: string | null, loss: string | null): void {

@@ -1,4 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { Catalogue } from '../../../../src/cluster/backup/listing/read-catalogue.ts';
+import { StoreManager } from '../../../../src/cluster/backup/manager.ts';
 import { runE2d } from '../../../../src/tools/simulation/operator/commands.ts';
 import { SimulatedHost } from '../../../../src/tools/simulation/simulated-host.ts';
 import { statusOf } from '../../../../src/tools/simulation/status-of.ts';
@@ -99,4 +101,36 @@ test('S35: the recorded rollback makes a second loss ask, and the offered comman
   expect(chosen.at(-1).keyspace.revision).toBe(wanted);
   expect(await write()).toBeGreaterThan(last);
   expect(stored.violations).toEqual([]);
+});
+
+test('S35: a record that the backup store refused is written after quorum', async () => {
+  const { run, write } = await continuousBackupWorld();
+  const [wanted] = [await write(1), await write(2)];
+  const [[machine], store] = [run.world.machines, storeOf(run.world)];
+  const take = vi.spyOn(StoreManager.prototype, 'take');
+  onTestFinished(() => take.mockRestore());
+  const list = vi.spyOn(Catalogue.prototype, 'list');
+  onTestFinished(() => list.mockRestore());
+  const recorded = () => list.mock.settledResults.findLast(({ value }) => value)?.value.rollbacks;
+  const { recordRollback } = StoreManager.prototype;
+  const record = vi.spyOn(StoreManager.prototype, 'recordRollback');
+  onTestFinished(() => record.mockRestore());
+  record.mockImplementation(function (this: StoreManager, ...args) {
+    store.isFull = true;
+    take.mockRejectedValue(new Error('The first snapshot takes long.'));
+    return recordRollback.apply(this, args);
+  });
+  const { lineage } = machine.identity;
+  const order = {
+    kind: 'goBack',
+    snapshotId: `${store.snapshots[0].id}@${wanted}`,
+    lineage,
+  } as const;
+  machine.e2dProcess.node.driver.send({ type: 'operator.restore.requested', order });
+  await run.pass(40_000);
+  expect(machine.identity.lineage).not.toBe(lineage);
+  expect(recorded()).toBeUndefined();
+  store.isFull = false;
+  await run.pass(15_000);
+  expect(recorded()).toMatchObject([{ replaces: lineage, revision: wanted }]);
 });

@@ -17,7 +17,7 @@ function rolledBack(pinned: Partial<PinnedSnapshot> = { replaces: 'old' }) {
   store.snapshot(20, { lineage: 'old' });
   const { id } = source;
   const snapshot = { id, sha256: '', revision: 10, isOrdered: true, ...pinned } as const;
-  const key = rollbackRecordKey({ id: 'new', coordinator: 'a', members: [], snapshot });
+  const key = rollbackRecordKey({ id: 'new', snapshot });
   store.objects.put(String(key), '{}');
   const lastSeen = { id, lineage: 'new', revision: 10 + revisionJump, isChosen: true } as const;
   return {
