@@ -26,6 +26,7 @@ import {
 import type { Decision } from './decision.ts';
 import { askForDeclaredCluster } from './declared-cluster.ts';
 import { decideWithSecondDisk } from './duplicate-disk.ts';
+import { waitAfterEtcdutl } from './etcdutl-restore.ts';
 import { applicableAnswer } from './foreign-nodes.ts';
 import {
   cite,
@@ -131,6 +132,7 @@ function decideWithData(facts: LifecycleFacts): Decision {
     decideWithOlderData(facts) ??
     decideWithSecondDisk(facts) ??
     decideNewAddress(facts) ??
+    waitAfterEtcdutl(facts) ??
     askForOtherEtcd(facts) ?? {
       kind: 'act',
       path: 'restart-existing',

@@ -6,6 +6,19 @@ const inSplit = (test: string) => ({ file: 'test/unit/machines/lifecycle/split.t
 /** Guards that keep two clusters from sharing a Service. */
 export const splitGuards: readonly Guard[] = [
   {
+    id: 'S7-etcdutl-alone',
+    rule: 'S7',
+    guard: 'a sole member from etcdutl starts only if no other node has data',
+    prevents: 'Each restored node serves its own cluster.',
+    file: 'machines/lifecycle/etcdutl-restore.ts',
+    find: 'holders.length === 0 && ',
+    without: '',
+    caughtBy: {
+      file: 'test/unit/machines/lifecycle/etcdutl-restore.test.ts',
+      test: 'another node has data',
+    },
+  },
+  {
     id: 'S15-successor-without-e2d',
     rule: 'S15',
     guard: "a recovered cluster is also found at a member's address, without gossip",
