@@ -72,7 +72,8 @@ export async function requestSettingsChange(
       : []),
   ];
   terminal.out(`${[...before, ...summaryLines, ...steps].map(sanitize).join('\n')}\n`);
-  const cluster = { own: etcd, endpoints: known.endpoints, signal: bounds.signal };
+  const { endpoints, report } = known;
+  const cluster = { own: etcd, endpoints, report, signal: bounds.signal };
   const onNode = (plan: LaunchPlan) => checkNode(plan, call, terminal);
   enforcePreflight(await checkRestarts({ before: record, after }, cluster, onNode), terminal.err);
   if (isOn('dry-run', invocation)) return;

@@ -29,9 +29,9 @@ export async function run(invocation: Invocation): Promise<number> {
 /** Returns what the operator must confirm, or null if the cluster stays available. */
 async function downtimeWarning(
   targets: readonly Member[],
-  { etcd, bounds, known }: QuorumConnection,
+  { etcd, bounds, known: { endpoints, report } }: QuorumConnection,
 ): Promise<string | null> {
-  const observation = await probeCluster({ own: etcd, endpoints: known.endpoints }, bounds.signal);
+  const observation = await probeCluster({ own: etcd, endpoints, report }, bounds.signal);
   const isAvailable = marginDuringRestart(targets, observation) >= 0;
   return isAvailable ? null : 'The cluster may be unavailable during the restart.';
 }

@@ -22,9 +22,9 @@ import { type Progress, unmanagedMember, waitForCluster } from './wait.ts';
 /** Describes which members restart for the requested settings, in what order, and at what risk. */
 export async function describeRestarts(
   record: ClusterRecord,
-  { etcd, bounds, known: { endpoints } }: QuorumConnection,
+  { etcd, bounds, known: { endpoints, report } }: QuorumConnection,
 ): Promise<readonly string[]> {
-  const { members, statuses } = await probeCluster({ own: etcd, endpoints }, bounds.signal);
+  const { members, statuses } = await probeCluster({ own: etcd, endpoints, report }, bounds.signal);
   const next = nextSettings(record);
   const due = members.filter((member) => mustRestart(member, record));
   const leaderId = leaderStatus(statuses)?.memberId;

@@ -64,7 +64,7 @@ async function previewResize(
   { size, keep, record }: { size: number; keep: KeptNames; record: ClusterRecord },
   { etcd, bounds: { signal }, known: { endpoints, report } }: QuorumConnection,
 ) {
-  const cluster = { own: etcd, endpoints, signal };
+  const cluster = { own: etcd, endpoints, report, signal };
   const { members, statuses } = await probeCluster(cluster, signal);
   const surplus = keep === undefined ? [] : surplusMembers(keep, members);
   const desired = { ...withSurplus(record, surplus), wantedSize: size };

@@ -1,6 +1,7 @@
 import type { ErrorInfo, MemberId, MemberList } from '../../../machines/facts.ts';
 import { chooseNextLeader, followedLeader } from '../../../machines/membership/switchover.ts';
 import { votersOf } from '../../../machines/quorum.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
 import type { CallOptions, EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
 import { EtcdError, plainErrorOf } from '../../adapters/etcd/client/etcd-error.ts';
@@ -59,6 +60,11 @@ async function findNextLeader(
   throw new EtcdError('deadline', 'No voter that could become the leader answered in time.');
 }
 
+export interface ReportedCluster extends EtcdCluster {
+  /** S27: a node's status. A preview of a stop needs it, because only nodes see deleted files. */
+  readonly report?: Pick<StatusReport, 'members'> | null;
+}
+
 /** The member list and the members' statuses. */
 export type ClusterObservation = MemberList & MemberStatusResults;
 
@@ -67,7 +73,7 @@ export type ClusterObservation = MemberList & MemberStatusResults;
  * or on a learner, it uses the local list, which is enough to tell who is unreachable.
  */
 export async function probeCluster(
-  { own: localEtcd, endpoints }: EtcdCluster,
+  { own: localEtcd, endpoints, report }: ReportedCluster,
   signal: AbortSignal,
 ): Promise<ClusterObservation> {
   const callOptions = { signal, timeoutMs: 3_000 };
@@ -75,7 +81,12 @@ export async function probeCluster(
     .memberList(callOptions)
     .catch(() => localEtcd.memberList({ ...callOptions, linearizable: false }));
   const answers = await queryMembers(list, endpoints, callOptions);
-  return { ...list, ...(await withStalls(answers, signal)) };
+  const statuses = { ...answers.statuses };
+  for (const { id, problem } of report?.members ?? []) {
+    const status = statuses[id];
+    if (status && problem === 'missing-files') statuses[id] = { ...status, lacksFiles: true };
+  }
+  return { ...list, ...(await withStalls({ ...answers, statuses }, signal)) };
 }
 
 /** A leadership transfer request, with the observation that it is based on. */

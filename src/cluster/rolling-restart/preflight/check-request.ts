@@ -9,10 +9,10 @@ import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../../adapters/etcd/client/endpoint-pool.ts';
 import { flagProblems } from '../../local-member/flag-problems.ts';
 import type { LaunchPlan } from '../../local-member/host.ts';
-import { probeCluster } from '../../membership/transfer-leadership.ts';
+import { probeCluster, type ReportedCluster } from '../../membership/transfer-leadership.ts';
 
 /** What the preflight of a cluster-wide request needs, from the CLI or from the control store. */
-export interface RequestDeps {
+export interface RequestDeps extends Pick<ReportedCluster, 'report'> {
   /** The member through which the cluster is probed. */
   readonly own: EtcdEndpoint;
   readonly endpoints: EndpointPool;
