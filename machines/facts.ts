@@ -41,6 +41,8 @@ export interface MemberStatus {
   readonly learner: boolean;
   /** Added by e2d: how long it was seen to lack committed entries without receiving any. */
   readonly stalledMs?: number;
+  /** Added by e2d: how long it was seen to have committed writes without applying any. */
+  readonly unappliedMs?: number;
   /** Added by e2d, from the member's node. */
   readonly lacksFiles?: true;
 }

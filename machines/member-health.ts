@@ -6,10 +6,16 @@ export const catchUpMs = 3_000;
 /**
  * Why no stop may rely on a member that answers:
  * - `behind`: it lacks committed entries and receives none, so it acknowledges no writes
+ * - `not-applying`: it has committed entries and applies none, so it serves no clients
  * - `missing-files`: its database or WAL was deleted, so it cannot start again
  * - `wrong-peer-url`: the others look for it at its client port
  */
-export const memberProblems = ['behind', 'missing-files', 'wrong-peer-url'] as const;
+export const memberProblems = [
+  'behind',
+  'not-applying',
+  'missing-files',
+  'wrong-peer-url',
+] as const;
 export type MemberProblem = (typeof memberProblems)[number];
 
 export type Statuses = Readonly<Record<MemberId, MemberStatus>>;
@@ -20,6 +26,7 @@ export function problemOf(member: Member, statuses: Statuses): MemberProblem | n
   if (status === undefined) return null;
   if ((status.stalledMs ?? 0) >= catchUpMs) return 'behind';
   if (status.lacksFiles) return 'missing-files';
+  if ((status.unappliedMs ?? 0) >= catchUpMs) return 'not-applying';
   return isListedAtClientPort(member) ? 'wrong-peer-url' : null;
 }
 
@@ -33,6 +40,7 @@ function isListedAtClientPort({ peerUrls, clientUrls }: Member): boolean {
 /** Each problem, worded to follow a member's name. */
 export const problemPhrases: Readonly<Record<MemberProblem, string>> = {
   behind: 'has not caught up with the leader',
+  'not-applying': 'does not apply the writes that it receives',
   'missing-files': 'cannot start again, because its database or WAL is missing',
   'wrong-peer-url': 'has its client port as its peer URL',
 };
@@ -44,4 +52,13 @@ export const problemPhrases: Readonly<Record<MemberProblem, string>> = {
 export function lacksEntries(status: MemberStatus, statuses: Statuses): boolean {
   if (status.learner || status.leaderId === null) return false;
   return Object.values(statuses).some(({ raftIndex }) => raftIndex > status.raftIndex);
+}
+
+/**
+ * Tells whether a voter has yet to apply writes that another member has applied. The applied index
+ * alone proves nothing: after etcd has loaded the leader's database, it can stay old until a write.
+ */
+export function hasUnappliedWrites(status: MemberStatus, statuses: Statuses): boolean {
+  if (status.learner || status.raftAppliedIndex >= status.raftIndex) return false;
+  return Object.values(statuses).some(({ revision }) => revision > status.revision);
 }

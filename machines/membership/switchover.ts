@@ -93,9 +93,10 @@ function refuseNextLeader(to: Member, leader: Member, view: MemberView): Switcho
       remedy: 'Run "e2d status" to see why, or omit --to to let e2d choose a healthy voter.',
     });
   }
-  if (problemOf(to, view.statuses) === 'behind') {
+  const problem = problemOf(to, view.statuses);
+  if (problem === 'behind' || problem === 'not-applying') {
     return refused('lagging', {
-      sentence: `${name} cannot become the leader, because it ${problemPhrases.behind}.`,
+      sentence: `${name} cannot become the leader, because it ${problemPhrases[problem]}.`,
       remedy: 'Check "e2d status", and try again.',
     });
   }

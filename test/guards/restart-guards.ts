@@ -27,6 +27,19 @@ const inHealth = (test: string) => ({ file: 'test/unit/machines/member-health.te
 /** Guards for restarts and defragmentation, which make a member unavailable. */
 export const restartGuards: readonly Guard[] = [
   {
+    id: 'S14-not-applying',
+    rule: 'S14',
+    guard: 'no stop relies on a member that applies nothing',
+    prevents: 'A second member stops serving clients.',
+    file: 'machines/member-health.ts',
+    find: "if ((status.unappliedMs ?? 0) >= catchUpMs) return 'not-applying';",
+    without: '',
+    caughtBy: {
+      file: 'test/unit/adapters/etcd/probes/stalled-members.test.ts',
+      test: 'applies nothing',
+    },
+  },
+  {
     id: 'S27-hand-over-needs-database',
     rule: 'S27',
     guard: 'an etcd without its database is not restarted under another supervisor',

@@ -51,14 +51,14 @@ const stalledAfterMs = 15_000;
 
 /**
  * Returns a problem that needs an operator. A member that is behind gets time first, because it
- * shows no progress while it receives the leader's database.
+ * shows no progress while it receives the leader's database, or is defragmented.
  */
 export function confirmedProblemOf(member: Member, statuses: Statuses): MemberProblem | null {
   const problem = problemOf(member, statuses);
-  if (problem !== 'behind') return problem;
+  if (problem !== 'behind' && problem !== 'not-applying') return problem;
   const bytes = Math.max(...Object.values(statuses).map(({ dbSizeBytes }) => dbSizeBytes));
-  const stalledMs = statuses[member.id]?.stalledMs ?? 0;
-  return stalledMs >= stalledAfterMs + receivingMs(bytes) ? problem : null;
+  const { stalledMs = 0, unappliedMs = 0 } = statuses[member.id] ?? {};
+  return Math.max(stalledMs, unappliedMs) >= stalledAfterMs + receivingMs(bytes) ? problem : null;
 }
 
 /** The first `localeCompare` of a process takes 25 ms. Host names sort the same without it. */

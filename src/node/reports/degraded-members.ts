@@ -23,6 +23,8 @@ function detailsOf(problem: MemberProblem, member: Member, context: NodeContext)
         ', and makes no progress. Check its disk, and that large packets from the leader reach ' +
         'it (MTU)'
       );
+    case 'not-applying':
+      return ". Check its disk and etcd's log, and whether it is being defragmented";
     case 'missing-files':
       return (
         '. Do not stop it: it still has the files open. If only member/snap/db is missing, run ' +

@@ -173,7 +173,7 @@ function observationGauges(report: StatusReport): readonly Gauge[] {
     ),
     {
       name: 'e2d_member_problem',
-      help: 'Why no stop may rely on a member that responds: behind, missing-files or wrong-peer-url.',
+      help: 'Why no stop may rely on a member that responds: behind, not-applying, missing-files or wrong-peer-url.',
       samples: members.flatMap(({ name, problem }) =>
         problem ? [{ labels: { member: name, problem }, value: 1 }] : [],
       ),

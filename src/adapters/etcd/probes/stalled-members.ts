@@ -1,6 +1,11 @@
-/** Measures `stalledMs`: across repeated probes for status, and at once before a stop. */
+/** Measures stalls: across repeated probes for status, and at once before a stop. */
 import type { MemberStatus } from '../../../../machines/facts.ts';
-import { catchUpMs, lacksEntries, type Statuses } from '../../../../machines/member-health.ts';
+import {
+  catchUpMs,
+  hasUnappliedWrites,
+  lacksEntries,
+  type Statuses,
+} from '../../../../machines/member-health.ts';
 import { ignoreAuthError } from '../client/etcd-error.ts';
 import { clusterRecordKey } from '../e2d-keys/keys.ts';
 import type { MemberStatusResults } from './member-statuses.ts';
@@ -17,9 +22,14 @@ export function stallTracker(): (statuses: Statuses, atMs: number) => Statuses {
     const tracked = { ...statuses };
     for (const [id, status] of Object.entries(statuses)) {
       const before = last[id];
-      if (before?.raftIndex !== status.raftIndex || !lacksEntries(before, last)) continue;
-      if (status.leaderId === null) continue;
-      tracked[id] = { ...status, stalledMs: (before.stalledMs ?? 0) + gapMs };
+      if (before === undefined || status.leaderId === null) continue;
+      const isStalled = before.raftIndex === status.raftIndex && lacksEntries(before, last);
+      const isUnapplied = appliedNothing(before, status) && hasUnappliedWrites(before, last);
+      tracked[id] = {
+        ...status,
+        ...(isStalled && { stalledMs: (before.stalledMs ?? 0) + gapMs }),
+        ...(isUnapplied && { unappliedMs: (before.unappliedMs ?? 0) + gapMs }),
+      };
     }
     [last, lastAtMs] = [tracked, atMs];
     return tracked;
@@ -27,7 +37,7 @@ export function stallTracker(): (statuses: Statuses, atMs: number) => Statuses {
 }
 
 /**
- * S14: waits for each voter that lacks entries, and marks those that receive none. A linearizable
+ * S14: waits for each voter that is behind, and marks those without progress. A linearizable
  * read returns as soon as its member has caught up. Never rejects.
  */
 export async function withStalls(
@@ -43,11 +53,20 @@ export async function withStalls(
         .catch(ignoreAuthError);
     } catch {
       const later = await endpoint?.status({ signal, timeoutMs: 1_000 }).catch(() => null);
-      if (later && later.raftIndex > status.raftIndex) return;
-      statuses[status.memberId] = { ...status, stalledMs: catchUpMs };
+      const now = later ?? status;
+      if (now.raftIndex <= status.raftIndex && lacksEntries(status, statuses))
+        statuses[status.memberId] = { ...status, stalledMs: catchUpMs };
+      else if (appliedNothing(status, now) && hasUnappliedWrites(status, statuses))
+        statuses[status.memberId] = { ...status, unappliedMs: catchUpMs };
     }
   };
-  const behind = Object.values(statuses).filter((status) => lacksEntries(status, statuses));
+  const behind = Object.values(statuses).filter(
+    (status) => lacksEntries(status, statuses) || hasUnappliedWrites(status, statuses),
+  );
   await Promise.all(behind.map(check));
   return { ...results, statuses };
+}
+
+function appliedNothing(before: MemberStatus, after: MemberStatus): boolean {
+  return before.raftAppliedIndex === after.raftAppliedIndex && before.revision === after.revision;
 }

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
+import { problemOf } from '../../../../../machines/member-health.ts';
 import { EtcdError } from '../../../../../src/adapters/etcd/client/etcd-error.ts';
 import {
   stallTracker,
   withStalls,
 } from '../../../../../src/adapters/etcd/probes/stalled-members.ts';
-import { status } from '../../../../support/builders.ts';
+import { member, status } from '../../../../support/builders.ts';
 import { scriptedEndpoint } from '../scripted-endpoint.ts';
 
 const at = (leader: number, follower: number) => ({
@@ -37,4 +38,19 @@ test.each([
     new AbortController().signal,
   );
   expect(statuses['mb']?.stalledMs).toBe(stalledMs);
+});
+
+test.each([
+  ['applies nothing', () => ({ raftAppliedIndex: 5, revision: 4 }), 'not-applying'],
+  ['applies slowly', (step: number) => ({ raftAppliedIndex: 5 + step, revision: 4 }), null],
+  ['has all writes, but an old applied index', () => ({ raftAppliedIndex: 5 }), null],
+])('S14: status and a stop agree on a follower that %s', async (_, applied, problem) => {
+  const probe = (step: number) => ({ ma: status('a'), mb: status('b', applied(step)) });
+  const track = stallTracker();
+  const tracked = [0, 1, 2].map((step) => track(probe(step), step * 2_000)).at(-1) ?? {};
+  const later = async () => ({ ...probe(1).mb, alarms: [] });
+  const found = new Map([['mb', scriptedEndpoint('http://b:1', { get: timesOut, status: later })]]);
+  const { signal } = new AbortController();
+  const { statuses } = await withStalls({ statuses: probe(0), faults: {}, found }, signal);
+  expect([tracked, statuses].map((one) => problemOf(member('b'), one))).toEqual([problem, problem]);
 });
