@@ -236,7 +236,10 @@ describe('a snapshot of a large database', () => {
         },
       }),
     };
-    await expect(saveSnapshot(optionsFor(stuck))).rejects.toThrow('etcd is unresponsive');
+    // An etcd without the metric for defragmentations can only be seen to stall.
+    await expect(saveSnapshot(optionsFor(stuck))).rejects.toThrow(
+      /etcd is (defragmenting|unresponsive)/,
+    );
     await defragmented;
     await endpoint.linearizableRead({ timeoutMs: 60_000 });
   });
