@@ -1,6 +1,7 @@
 import type { Member, MembersObservation } from '../facts.ts';
 import { whyNoAddition } from '../membership/refuse-hazard.ts';
-import { healthyVoters, isLoopbackPeerUrl, memberName, votersOf } from '../quorum.ts';
+import { healthyVoters, isLoopbackPeerUrl, leaderStatus, memberName, votersOf } from '../quorum.ts';
+import { quotedCommand } from '../suggested-command.ts';
 import { blocker, type Finding, warning } from './finding.ts';
 
 type MemberView = Pick<MembersObservation, 'members' | 'statuses'>;
@@ -54,6 +55,29 @@ export function checkKept(
       `Cannot remove ${surplus.join(', ')}, because not every node in --keep is a healthy voter: ` +
         `${unfit.join(', ')} (S25).`,
       'Check the names and the health of the members with "e2d status", and try again.',
+    ),
+  ];
+}
+
+/** S38: the member that replaces this one would copy a damaged leader's data. */
+export function checkLeaderData(
+  leaving: Member,
+  { members, statuses }: MemberView,
+  damagedNames: readonly string[] = [],
+): readonly Finding[] {
+  const isDamaged = (member: Member) => damagedNames.includes(memberName(member));
+  const leader = members.find(({ id }) => id === leaderStatus(statuses)?.memberId);
+  if (leader === undefined || leader.id === leaving.id || !isDamaged(leader)) return [];
+  const intact = healthyVoters(members, statuses).find(
+    (one) => one.id !== leaving.id && !isDamaged(one),
+  );
+  const command = intact
+    ? quotedCommand('switchover', '--to', memberName(intact))
+    : quotedCommand('node', 'replace', memberName(leader));
+  return [
+    blocker(
+      `The data of the leader, ${memberName(leader)}, is damaged, and a new member would copy it (S38).`,
+      `Run ${command} first.`,
     ),
   ];
 }

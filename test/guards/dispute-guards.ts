@@ -4,6 +4,19 @@ const file = 'test/unit/cluster/backup/disputes/arbiter.test.ts';
 
 export const disputeGuards: readonly Guard[] = [
   {
+    id: 'S38-damaged-leader',
+    rule: 'S38',
+    guard: 'no member is replaced on request under a damaged leader',
+    prevents: 'The new member copies the damage.',
+    file: 'machines/preflight/membership.ts',
+    find: '!isDamaged(leader)',
+    without: 'true',
+    caughtBy: {
+      file: 'test/unit/machines/preflight/checks.test.ts',
+      test: 'under a damaged leader',
+    },
+  },
+  {
     id: 'S38-malformed',
     rule: 'S38',
     guard: 'a malformed database is checked with the other members',

@@ -3,7 +3,7 @@ import type { LeavingMember } from '../../../machines/desired-state.ts';
 import type { Member } from '../../../machines/facts.ts';
 import { desiredSizeOf, isToLeave } from '../../../machines/membership/size.ts';
 import { asWarning, blocker, type Finding } from '../../../machines/preflight/finding.ts';
-import { checkDeparture } from '../../../machines/preflight/membership.ts';
+import { checkDeparture, checkLeaderData } from '../../../machines/preflight/membership.ts';
 import {
   healthyVoters,
   memberName,
@@ -127,6 +127,9 @@ export async function checkDeparturePlan(
     ...plan,
     findings: [
       ...checkDeparture(member, seen),
+      ...(isDespiteMajority
+        ? []
+        : checkLeaderData(member, seen, report?.snapshots?.health?.damagedMembers)),
       ...(await checkJoin(plan, { report, endpoints, bounds })),
     ],
     disarmsThrough: mustDisarm ? other : null,

@@ -5,6 +5,7 @@ import { blocker, type Finding, warning } from '../../../../machines/preflight/f
 import {
   checkDeparture,
   checkKept,
+  checkLeaderData,
   checkResize,
 } from '../../../../machines/preflight/membership.ts';
 import {
@@ -110,6 +111,15 @@ describe('S27: preflight checks', () => {
   test('warns that a healthy member cannot leave before an unhealthy one', () => {
     expect(severities(checkDeparture(member('a'), observation('abc', 'ab')))).toBe('warning');
     expect(checkDeparture(member('c'), observation('abc', 'ab'))).toEqual([]);
+  });
+
+  test('S38: no other member is replaced under a damaged leader', () => {
+    const check = (leaving: string, damaged: string, healthy = 'abc') =>
+      checkLeaderData(member(leaving), observation('abc', healthy), [damaged]);
+    const advises = (command: string) => [blocker(expect.any(String), `Run "${command}" first.`)];
+    expect(check('b', 'a')).toEqual(advises('e2d switchover --to c'));
+    expect(check('b', 'a', 'ab')).toEqual(advises('e2d node replace a'));
+    expect([...check('a', 'a'), ...check('b', 'c')]).toEqual([]);
   });
 
   test('blocks while etcd rejects writes', () => {
