@@ -74,7 +74,11 @@ function describeHealth(health: StoredBackupHealth, maxAgeMs: number): string {
   return `${verdict}, last backed up ${formatAge(ageMs)} ago (${facts.join(', ')})`;
 }
 
-function notesOn({ atMs, futureMs, hasChangeLog, failedRestoreTest }: StoredBackupHealth) {
+function notesOn(health: StoredBackupHealth) {
+  const { atMs, futureMs, hasChangeLog, failedRestoreTest, isDisputed, damagedMembers } = health;
+  const damage = damagedMembers && `the data of ${damagedMembers.join(' and ')} is damaged`;
+  const cause = isDisputed ? 'the backup is disputed' : damage;
+  const disagreement = cause && `${cause} (rule S38): run "e2d status" for the remedy`;
   const future =
     futureMs !== null &&
     `a backup is dated ${utcSeconds(futureMs)}, in the future, and does not count: check the ` +
@@ -83,5 +87,7 @@ function notesOn({ atMs, futureMs, hasChangeLog, failedRestoreTest }: StoredBack
     atMs !== null &&
     !hasChangeLog &&
     'there is no change log, so an idle cluster and a stopped backup look alike';
-  return [failedRestoreTest, future, noLog].filter((note) => typeof note === 'string');
+  return [disagreement, failedRestoreTest, future, noLog].filter(
+    (note) => typeof note === 'string',
+  );
 }

@@ -27,6 +27,7 @@ export type HealthInputs = Pick<
   | 'backupOnly'
   | 'verdicts'
   | 'split'
+  | 'snapshots'
   | 'unusableCertificates'
 >;
 
@@ -38,6 +39,8 @@ export function healthOf(report: HealthInputs): Health {
     // The backup is all that `e2d backup` does.
     return isBackupHealthy(report.verdicts?.backup) ? 'well' : 'degraded';
   }
+  // S38: the backup has found it, but it is the cluster that serves wrong data.
+  if (report.snapshots?.health?.damagedMembers) return 'degraded';
   const voters = members.filter(({ health, learner }) => !learner && health === 'healthy');
   // A growing cluster is no worse than before, and a shrinking one needs only its target size.
   const { requiredSize, wantedSize = requiredSize } = cluster;

@@ -1,6 +1,7 @@
 import { backedUpClusters } from '../../../../machines/backup/graph/backed-up-clusters.ts';
 import { snapshotsThatShowClones } from '../../../../machines/backup/graph/clones.ts';
 import { graphOf, latestHistoryOf, snapshotsOf } from '../../../../machines/backup/graph/graph.ts';
+import { openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
 import { snapshotsWithTests } from '../../../../machines/backup/graph/series.ts';
 import {
   type LastBackup,
@@ -8,7 +9,9 @@ import {
   lastOfTimes,
 } from '../../../../machines/backup/last-backup.ts';
 import { byTime, type E2dEntry, takenAtMs } from '../../../../machines/backup/snapshot-order.ts';
-import type { RestoreTestReport } from '../../../../machines/status-report.ts';
+import { damagedMembers } from '../../../../machines/backup/verdict-records.ts';
+import { memberName } from '../../../../machines/quorum.ts';
+import type { BackupHealthReport, RestoreTestReport } from '../../../../machines/status-report.ts';
 import type { BackupReader } from '../listing/backup-reader.ts';
 import { listLastLogs } from '../listing/latest-logs.ts';
 import { backupVerdict, isBackupHealthy } from './backup-verdict.ts';
@@ -21,8 +24,10 @@ export interface HealthQuery {
   readonly lineage: string | null;
 }
 
+type Disagreement = Pick<BackupHealthReport, 'isDisputed' | 'damagedMembers'>;
+
 /** The health of one cluster's backup, as far as the backup store alone shows it. */
-export interface StoredBackupHealth extends LastBackup {
+export interface StoredBackupHealth extends LastBackup, Disagreement {
   readonly isHealthy: boolean;
   /** Null if there are only snapshots of other tools, or none. */
   readonly lineage: string | null;
@@ -76,7 +81,16 @@ function healthOf(snapshots: readonly E2dEntry[], backup: BackupReader, query: H
   const tested = snapshotsWithTests(entries, lineage ?? '');
   const { latest, ageMs } = restoreTestStatus(tested, new Date(query.nowMs));
   const proof = latest && { ...latest, ageMs: ageMs ?? 0, rtoSeconds: null };
-  return judge({ ...last, lineage }, proof, query);
+  return judge({ ...last, lineage, ...disagreementOf(snapshots, backup) }, proof, query);
+}
+
+/** S38: what status reports, with the members of the newest snapshot. */
+function disagreementOf([newest]: readonly E2dEntry[], { listing }: BackupReader): Disagreement {
+  if (newest === undefined) return {};
+  const { lineage, clusterId, members } = newest.record;
+  if (openDispute(listing.entries, lineage)) return { isDisputed: true };
+  const damaged = damagedMembers(listing.verdicts ?? [], clusterId, members);
+  return damaged.length > 0 ? { damagedMembers: damaged.map(memberName) } : {};
 }
 
 /** The backup store does not say how often restore tests should run, so none counts as overdue. */
@@ -87,7 +101,13 @@ function judge(
 ): StoredBackupHealth {
   const ageMs = last.atMs === null ? null : Math.max(0, nowMs - last.atMs);
   const verdict = backupVerdict(
-    { behindMs: ageMs, limitMs: maxAgeMs, restorableRevision: last.revision ?? 0, checkedAgoMs: 0 },
+    {
+      ...last,
+      behindMs: ageMs,
+      limitMs: maxAgeMs,
+      restorableRevision: last.revision ?? 0,
+      checkedAgoMs: 0,
+    },
     { proof, proofOverdue: false },
   );
   const failedRestoreTest = failedRestoreTestWarning(proof);

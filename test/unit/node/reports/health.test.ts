@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { StatusReport } from '../../../../machines/status-report.ts';
+import type { BackupHealthReport, StatusReport } from '../../../../machines/status-report.ts';
 import {
   differencesOf,
   type MemberView,
@@ -11,6 +11,8 @@ const [member] = degraded.members;
 if (member === undefined) throw new Error('the example has members');
 const members = ['m1', 'm2', 'm3'].map((name) => ({ ...member, name }));
 const healthy: StatusReport = { ...degraded, members, waitingFor: null, snapshots: null };
+const withBackup = (health: Partial<BackupHealthReport>) =>
+  ({ snapshots: { health } }) as Partial<StatusReport>;
 
 test.each<[string, Partial<StatusReport>, string]>([
   ['all voters are healthy', {}, 'well'],
@@ -30,6 +32,8 @@ test.each<[string, Partial<StatusReport>, string]>([
     { waitingFor: { rule: 'S1', sentence: 'it waits', command: null } },
     'degraded',
   ],
+  ['a member is damaged', withBackup({ damagedMembers: ['m1'] }), 'degraded'],
+  ['only the backup is unhealthy', withBackup({ lacksKey: true }), 'well'],
   ['there is no quorum', { quorum: { state: 'lost', sinceMs: 5, witnesses: [] } }, 'down'],
   ['etcd is not serving', { etcd: { ...healthy.etcd, state: 'starting' } }, 'down'],
   ['etcd rejects writes', { etcd: { ...healthy.etcd, alarms: ['nospace'] } }, 'down'],

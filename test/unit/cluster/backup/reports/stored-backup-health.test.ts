@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest';
 import { aliveRecordKey } from '../../../../../machines/backup/graph/alive-records.ts';
+import {
+  memberVerdictKey,
+  settledDisputeKey,
+} from '../../../../../machines/backup/verdict-records.ts';
 import { checkAge, renderAge } from '../../../../../src/cli/snapshot/verify-age.ts';
 import { restoreTestKey } from '../../../../../src/cluster/backup/listing/layout.ts';
 import { BackupFixture, second } from '../../../../support/built-backup.ts';
@@ -131,4 +135,26 @@ test('S33: a clone does not hide that the backup of its original has stopped', a
     healthy: false,
     clusters: [{ lineage: 'l1' }],
   });
+});
+
+test('S38: a disputed backup is unhealthy until the dispute is settled', async () => {
+  const store = new BackupFixture();
+  const { id: snapshotId } = store.snapshot(10);
+  const contradiction = { snapshotId, hasMajority: false, isRevert: false, isDisputed: true };
+  store.snapshot(20, { ordinal: 1, contradiction });
+  expect((await checkAt(store, 30)).text).toMatch(/UNHEALTHY.*\n.*the backup is disputed/);
+  store.objects.put(settledDisputeKey(snapshotId), '{}');
+  expect(await checkAt(store, 30)).toMatchObject({ healthy: true });
+});
+
+test('S38: the backup is unhealthy while a member counts as damaged', async () => {
+  const store = new BackupFixture();
+  const voter = { learner: false, peerUrls: [], clientUrls: [] };
+  const members = ['a', 'b', 'c'].map((id) => ({ ...voter, id, name: id }));
+  store.snapshot(10, { clusterId: 'c1', members });
+  const verdict = { clusterId: 'c1', memberId: 'b', number: 1, isDamaged: true };
+  store.objects.put(memberVerdictKey(verdict), '{}');
+  expect((await checkAt(store, 30)).text).toMatch(/UNHEALTHY.*\n.*the data of b is damaged/);
+  store.objects.put(memberVerdictKey({ ...verdict, number: 2, isDamaged: false }), '{}');
+  expect(await checkAt(store, 30)).toMatchObject({ healthy: true });
 });
