@@ -1,7 +1,7 @@
 import { openDispute } from '../graph/open-dispute.ts';
 import { restorePointName } from '../snapshot-id.ts';
-import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
-import { refusePoint } from './refusals.ts';
+import type { E2dEntry } from '../snapshot-order.ts';
+import { pointsOf, refusePoint } from './refusals.ts';
 import type { Outcome, Refusal, RestorePlan, RestorePoint, StoreContents } from './types.ts';
 
 /** S38: `latest` asks an operator while nobody knows which of two histories is the damaged one. */
@@ -11,12 +11,12 @@ export function unlessDisputed(
   planEnd: (from: E2dEntry) => Outcome,
 ): Outcome {
   if (latest.kind === 'unread') return latest;
-  const current = pointsOf(latest);
+  const current = endsOf(latest);
   const dispute = current[0] && openDispute(entries, current[0].entry.record.lineage);
   if (dispute === undefined) return latest;
   const end = dispute.before && planEnd(dispute.before);
   if (end?.kind === 'unread') return end;
-  const earlier = end ? pointsOf(end) : [];
+  const earlier = end ? endsOf(end) : [];
   const why = [
     `the backup is disputed (S38). At ${dispute.since.takenAt}, etcd's data contradicted it, and either side may be damaged.`,
     ...earlier.map((point) => `${nameOf(point)} is the backup from before, without later writes.`),
@@ -26,11 +26,9 @@ export function unlessDisputed(
   return refusePoint('forked', { point: 'the latest revision', why }, points);
 }
 
-function pointsOf(outcome: RestorePlan | Refusal): readonly RestorePoint[] {
-  if (outcome.kind === 'refusal') return outcome.nearest;
-  const { entry, revision, branch } = outcome;
-  if (!isE2dEntry(entry) || revision === null) return [];
-  return [{ entry, revision, isForked: true, ...(branch && { branch }) }];
+function endsOf(outcome: RestorePlan | Refusal): readonly RestorePoint[] {
+  const points = pointsOf(outcome);
+  return outcome.kind === 'plan' ? points.map((point) => ({ ...point, isForked: true })) : points;
 }
 
 function nameOf({ entry, revision, branch }: RestorePoint): string {

@@ -5,16 +5,8 @@ import { hasSnapshot } from '../graph/timeline.ts';
 import { isE2dEntry } from '../snapshot-order.ts';
 import { planLatest } from './latest.ts';
 import { planPoint } from './point.ts';
-import { refusePoint } from './refusals.ts';
-import type {
-  Outcome,
-  Refusal,
-  Requester,
-  RestorePlan,
-  RestorePoint,
-  StoreContents,
-  Unread,
-} from './types.ts';
+import { pointsOf, refusePoint } from './refusals.ts';
+import type { Outcome, Requester, RestorePoint, StoreContents, Unread } from './types.ts';
 
 /**
  * S35: plans `latest`, but asks if a recorded rollback has discarded that point. A record never
@@ -85,11 +77,4 @@ function targetsOf(
   const outcome = planPoint(point, historyOf(entry, contents.entries), contents, requester);
   if (outcome.kind === 'unread') return outcome;
   return pointsOf(outcome).filter((offered) => offered.revision <= revision);
-}
-
-function pointsOf(outcome: RestorePlan | Refusal): readonly RestorePoint[] {
-  if (outcome.kind === 'refusal') return outcome.nearest;
-  const { entry, revision, branch } = outcome;
-  if (!isE2dEntry(entry) || revision === null) return [];
-  return [{ entry, revision, ...(branch && { branch }) }];
 }

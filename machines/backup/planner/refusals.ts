@@ -1,8 +1,9 @@
 import { defectOf, snapshotVersionBlocker } from '../defects.ts';
 import { eventBetween } from '../graph/histories.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
+import { isE2dEntry } from '../snapshot-order.ts';
 import { replayPathFrom } from './runs.ts';
-import type { Refusal, Requester, RestorePoint } from './types.ts';
+import type { Refusal, Requester, RestorePlan, RestorePoint } from './types.ts';
 import type { View } from './view.ts';
 
 export function refusal(
@@ -24,6 +25,14 @@ export function refusePoint(
 }
 
 /** Refuses a restore because it is unknown which of these lineages is meant. */
+/** Returns the point of a plan, or those that a refusal offers instead. */
+export function pointsOf(outcome: RestorePlan | Refusal): readonly RestorePoint[] {
+  if (outcome.kind === 'refusal') return outcome.nearest;
+  const { entry, revision, branch } = outcome;
+  if (!isE2dEntry(entry) || revision === null) return [];
+  return [{ entry, revision, ...(branch && { branch }) }];
+}
+
 export function ambiguous(lineages: readonly string[]): Refusal {
   const names = lineages.join(', ');
   return refusal(

@@ -5,9 +5,8 @@ import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { takenAtMs } from '../../../machines/backup/snapshot-order.ts';
 import { largest } from '../../../machines/plain-data.ts';
 import { endOfHistory, pointArgument } from '../../../machines/suggested-command.ts';
+import { createMarker } from '../../adapters/object-stores/create-marker.ts';
 import type { Bounds, ObjectStore } from '../../adapters/object-stores/object-store.ts';
-import { jsonBody } from '../../adapters/object-stores/source.ts';
-import { isAlreadyExistsError } from '../../adapters/object-stores/store-error.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { settleDispute } from '../../cluster/backup/disputes/verdict-store.ts';
 import { findEntry } from '../../cluster/backup/listing/find.ts';
@@ -84,9 +83,7 @@ async function retireKey(keyId: string, { objects, entries, signal }: ListedStor
     });
   }
   const name = nameOfRetiredKey({ keyId, upToMs: largest(ofKey.map(takenAtMs)) });
-  await objects.create(name, jsonBody({}), { signal }).catch((error: unknown) => {
-    if (!isAlreadyExistsError(error)) throw error;
-  });
+  await createMarker(objects, name, { signal });
   return (
     `Retired key ${keyId}. Status shows this within a minute.\n` +
     `Snapshots that cannot be restored without it: ${ofKey.length}. They expire as usual.`

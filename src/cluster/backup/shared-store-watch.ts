@@ -12,9 +12,8 @@ import { livedBy } from '../../../machines/backup/graph/lineages.ts';
 import { describeOwner } from '../../../machines/backup/graph/owners.ts';
 import { answersToRollbacks } from '../../../machines/backup/graph/rollback-records.ts';
 import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
+import { createMarker } from '../../adapters/object-stores/create-marker.ts';
 import type { Bounds, ObjectStore } from '../../adapters/object-stores/object-store.ts';
-import { jsonBody } from '../../adapters/object-stores/source.ts';
-import { isAlreadyExistsError } from '../../adapters/object-stores/store-error.ts';
 import type { Clock } from '../../base/clock/clock.ts';
 import { say } from '../../base/errors/say.ts';
 import type { Listing } from './listing/read-catalogue.ts';
@@ -120,9 +119,7 @@ export async function writeAliveRecords(
   bounds: Bounds,
 ): Promise<void> {
   for (const record of records) {
-    await objects.create(aliveRecordKey(record), jsonBody({}), bounds).catch((error: unknown) => {
-      if (!isAlreadyExistsError(error)) throw error;
-    });
+    await createMarker(objects, aliveRecordKey(record), bounds);
     // The previous number is lower by two, or by one if both clusters wrote at the same time.
     const earlier = [record.number - 1, record.number - 2].filter((number) => number > 0);
     for (const number of earlier) {

@@ -6,9 +6,8 @@ import {
   settledDisputeKey,
 } from '../../../../machines/backup/verdict-records.ts';
 import type { ClusterId, Member, MemberId } from '../../../../machines/facts.ts';
+import { createMarker } from '../../../adapters/object-stores/create-marker.ts';
 import type { Bounds, ObjectStore } from '../../../adapters/object-stores/object-store.ts';
-import { jsonBody } from '../../../adapters/object-stores/source.ts';
-import { isAlreadyExistsError } from '../../../adapters/object-stores/store-error.ts';
 import type { Listing } from '../listing/read-catalogue.ts';
 import type { StoreView } from '../open-snapshots.ts';
 
@@ -47,7 +46,7 @@ export class MemberVerdicts {
       if ((last?.isDamaged ?? false) === isDamaged) continue;
       const verdict = { clusterId, memberId, isDamaged, number: (last?.number ?? 0) + 1 };
       const { objects } = (await this.#open()).catalogue.store;
-      await createRecord(objects, memberVerdictKey(verdict), { signal });
+      await createMarker(objects, memberVerdictKey(verdict), { signal });
       this.note({ verdicts: [verdict] });
     }
   }
@@ -59,11 +58,5 @@ export function settleDispute(
   { snapshotId }: { readonly snapshotId: string },
   bounds: Bounds,
 ): Promise<void> {
-  return createRecord(objects, settledDisputeKey(snapshotId), bounds);
-}
-
-async function createRecord(objects: ObjectStore, key: string, bounds: Bounds): Promise<void> {
-  await objects.create(key, jsonBody({}), bounds).catch((error: unknown) => {
-    if (!isAlreadyExistsError(error)) throw error;
-  });
+  return createMarker(objects, settledDisputeKey(snapshotId), bounds);
 }
