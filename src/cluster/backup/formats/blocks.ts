@@ -1,5 +1,7 @@
 /** Snapshots are compressed in independent blocks of this size. It is part of the stored format. */
 export const blockBytes = 2 ** 20;
+/** Enough for a block that does not compress, so that zlib needs only one buffer. */
+export const maxOutputBytes = blockBytes + 4096;
 /** Keeps two cores busy, and leaves one of Node's four pool threads for files. */
 const maxJobs = 3;
 
@@ -53,4 +55,15 @@ async function* blocksOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Bloc
     }
   }
   yield { bytes: bytes.subarray(0, filled), index, isLast: true };
+}
+
+/**
+ * Moves the output of zlib to a new object, without copying it. A finished zlib job would otherwise
+ * hold on to that memory until the whole heap is scanned.
+ */
+export function takeOutput(output: Buffer): Buffer {
+  const { buffer, byteOffset, length } = output;
+  // A small buffer may be part of a shared pool.
+  if (!(buffer instanceof ArrayBuffer) || buffer.byteLength !== maxOutputBytes) return output;
+  return Buffer.from(structuredClone(buffer, { transfer: [buffer] }), byteOffset, length);
 }

@@ -1,10 +1,9 @@
 import { promisify } from 'node:util';
 import { constants, crc32, deflateRaw, deflateRawSync, type ZlibOptions } from 'node:zlib';
-import { mapBlocks } from './blocks.ts';
+import { mapBlocks, maxOutputBytes, takeOutput } from './blocks.ts';
 
 /** The fastest level for etcd databases. Higher levels barely reduce the size. */
 const level = 3;
-const chunkSize = 256 * 1024;
 /** It has no file name and no timestamp, which lets a reader recognize the right key. */
 export const gzipHeader: Uint8Array = Buffer.from('1f8b08000000000000ff', 'hex');
 const lastBlock = Buffer.from('010000ffff', 'hex');
@@ -21,13 +20,15 @@ export async function* gzip(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<U
   let checksum = 0;
   let total = 0;
   yield gzipHeader;
-  yield* mapBlocks(chunks, ({ bytes, isLast }) => {
+  const blocks = mapBlocks(chunks, ({ bytes, isLast }) => {
     checksum = crc32(bytes, checksum);
     total += bytes.length;
-    if (isLast) return deflate(bytes, { level, chunkSize });
+    if (isLast) return deflate(bytes, { level });
     // This ends the block at a byte boundary, so that the next one can simply follow it.
-    return deflate(bytes, { ...effortFor(bytes), chunkSize, finishFlush: constants.Z_SYNC_FLUSH });
+    const flushing = { flush: constants.Z_SYNC_FLUSH, finishFlush: constants.Z_SYNC_FLUSH };
+    return deflate(bytes, { ...effortFor(bytes), ...flushing, chunkSize: maxOutputBytes });
   });
+  for await (const block of blocks) yield takeOutput(block);
   yield gzipTrailer(checksum, total);
 }
 

@@ -6,7 +6,7 @@ import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:cr
 import { promisify } from 'node:util';
 import { brotliCompress, brotliDecompress, constants } from 'node:zlib';
 import { corruptError } from '../../../base/errors/format-errors.ts';
-import { blockBytes, mapAhead, mapBlocks } from './blocks.ts';
+import { blockBytes, mapAhead, mapBlocks, maxOutputBytes, takeOutput } from './blocks.ts';
 import type { ChunkReader } from './chunk-reader.ts';
 import { encryptionMagic } from './encryption.ts';
 import type { SnapshotKey } from './snapshot-key.ts';
@@ -20,13 +20,16 @@ const saltBytes = 32;
 const digestsFlag = 1;
 const prefixBytes = 4;
 const tagBytes = 16;
-/** Brotli adds only a few bytes to data that it cannot compress. */
-const maxPackedBytes = blockBytes + 4096;
 
 const compress = promisify(brotliCompress);
 const decompress = promisify(brotliDecompress);
 /** Quality 1 is smaller than gzip at twice its speed, and skips quickly over random bytes. */
-const params = { [constants.BROTLI_PARAM_QUALITY]: 1, [constants.BROTLI_PARAM_LGWIN]: 20 };
+const packing = {
+  params: { [constants.BROTLI_PARAM_QUALITY]: 1, [constants.BROTLI_PARAM_LGWIN]: 20 },
+  flush: constants.BROTLI_OPERATION_FINISH,
+  chunkSize: maxOutputBytes,
+};
+const unpacking = { chunkSize: maxOutputBytes, maxOutputLength: blockBytes };
 
 /** Compresses and encrypts. `hasDigests` says that the snapshot's record has digests (S35). */
 export async function* seal(
@@ -40,14 +43,15 @@ export async function* seal(
   const streamKey = streamKeyOf(key, header);
   yield header;
   const blocks = mapBlocks(chunks, async ({ bytes, index, isLast }) => {
-    const packed = await compress(bytes, { params, chunkSize: blockBytes / 4 });
+    const packed = await compress(bytes, packing);
     return { packed, index, lastFlag: Number(isLast) };
   });
   for await (const { packed, index, lastFlag } of blocks) {
     const prefix = Buffer.alloc(prefixBytes, lastFlag);
     prefix.writeUIntBE(packed.length, 1, 3);
     const cipher = createCipheriv('aes-256-gcm', streamKey, nonceOf(index, lastFlag));
-    yield Buffer.concat([prefix, cipher.update(packed), cipher.final(), cipher.getAuthTag()]);
+    const ciphertext = cipher.update(takeOutput(packed));
+    yield Buffer.concat([prefix, ciphertext, cipher.final(), cipher.getAuthTag()]);
   }
 }
 
@@ -63,17 +67,17 @@ export async function* unseal(
     const header = Buffer.from(await reader.exactly(saltAt + saltBytes, 'its header'));
     const keyId = header.toString('hex', keyIdAt, saltAt);
     const key = pickKey({ keyId, hasDigests: header[flagsAt] === digestsFlag });
-    yield* mapAhead(decryptedChunks(reader, streamKeyOf(key, header)), (packed) =>
-      // With spare space in its buffer, a block needs only one trip to the thread pool.
-      decompress(packed, { chunkSize: blockBytes + 1, maxOutputLength: blockBytes }).catch(
-        (error: unknown) => {
-          throw corruptError('one of its chunks cannot be decompressed', error);
-        },
-      ),
-    );
+    const chunks = decryptedChunks(reader, streamKeyOf(key, header));
+    for await (const block of mapAhead(chunks, unpack)) yield takeOutput(block);
   } finally {
     await reader.close();
   }
+}
+
+function unpack(packed: Buffer): Promise<Buffer> {
+  return decompress(packed, unpacking).catch((error: unknown) => {
+    throw corruptError('one of its chunks cannot be decompressed', error);
+  });
 }
 
 async function* decryptedChunks(reader: ChunkReader, key: Buffer): AsyncGenerator<Buffer> {
@@ -81,7 +85,7 @@ async function* decryptedChunks(reader: ChunkReader, key: Buffer): AsyncGenerato
     const name = `chunk ${index + 1} of its encrypted data`;
     const prefix = Buffer.from(await reader.exactly(prefixBytes, name));
     const length = prefix.readUIntBE(1, 3);
-    if (length > maxPackedBytes) throw corruptError(`${name} has an invalid length`);
+    if (length > maxOutputBytes) throw corruptError(`${name} has an invalid length`);
     lastFlag = prefix.readUInt8();
     const cipher = createDecipheriv('aes-256-gcm', key, nonceOf(index, lastFlag));
     const parts: Buffer[] = [];
