@@ -7,6 +7,7 @@ import {
   waitUntilEtcdHealthy,
 } from '../test/support/etcd-launcher.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
+import { kubernetesValue } from './kubernetes-values.ts';
 
 const megabyte = 1024 * 1024;
 
@@ -14,6 +15,7 @@ const megabyte = 1024 * 1024;
 export async function withDatabase<T>(
   megabytes: number,
   use: (url: string) => Promise<T>,
+  fillWith = fill,
 ): Promise<T> {
   const cluster: EtcdCluster = await emptyEtcdCluster();
   try {
@@ -21,7 +23,7 @@ export async function withDatabase<T>(
     const flags = [`--quota-backend-bytes=${4 * 1024 * megabyte}`, '--snapshot-count=200'];
     member.start('new', initialClusterOf(cluster.members), flags);
     await waitUntilEtcdHealthy(member);
-    await fill(member.clientUrl, megabytes);
+    await fillWith(member.clientUrl, megabytes);
     return await use(member.clientUrl);
   } finally {
     await cluster.stop();
@@ -43,5 +45,20 @@ export async function fill(url: string, megabytes: number): Promise<void> {
     }
   };
   await Promise.all(Array.from({ length: 8 }, writer));
+  client.close();
+}
+
+/** Writes Pods until the database has this size. */
+export async function fillWithPods(url: string, megabytes: number): Promise<void> {
+  const client = new Etcd3({ hosts: url });
+  let next = 0;
+  const put = () => {
+    next += 1;
+    const key = Buffer.from(`/registry/pods/team-${next % 47}/pod-${next}`);
+    return { request_put: { key, value: kubernetesValue(next) } };
+  };
+  const write = () => client.kv.txn({ success: Array.from({ length: 100 }, put) });
+  while (Number((await client.maintenance.status()).dbSize) < megabytes * megabyte)
+    await Promise.all(Array.from({ length: 8 }, write));
   client.close();
 }

@@ -1,17 +1,23 @@
 /**
  * Saves one snapshot of a running etcd to a backup store, and prints the time and memory used as
  * JSON. It runs as a separate process so that its memory can be measured.
- * Usage: `snapshot-saver ETCD-URL STORE-URL [S3-ENDPOINT]`
+ * Usage: `snapshot-saver ETCD-URL STORE-URL [S3-ENDPOINT] [--compress] [--encrypt]`
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { parseArgs } from 'node:util';
 import { createEtcdEndpoint } from '../src/adapters/etcd/client/create-endpoint.ts';
 import { openStore } from '../src/adapters/object-stores/open-store.ts';
+import { SnapshotKey } from '../src/cluster/backup/formats/snapshot-key.ts';
 import { snapshotSourceOf } from '../src/cluster/backup/snapshots/member-snapshot-source.ts';
 import { saveSnapshot } from '../src/cluster/backup/snapshots/save-snapshot.ts';
 import { cpuTimer } from '../test/support/cpu-time.ts';
 
-const [etcdUrl = '', storeUrl = '', s3Endpoint = null] = process.argv.slice(2);
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { compress: { type: 'boolean' }, encrypt: { type: 'boolean' } },
+});
+const [etcdUrl = '', storeUrl = '', s3Endpoint = null] = positionals;
 const accessKey = { id: 'bench', secret: 'bench-secret' };
 const noS3 = { roleSessionName: null, spacesKey: null };
 const store = await openStore(storeUrl, {
@@ -39,8 +45,8 @@ const record = await saveSnapshot({
     retention: { allMs: 0, hourlyMs: 0, dailyMs: 0, count: null },
     trigger: 'request',
   },
-  compression: 'none',
-  key: null,
+  compression: values.compress ? 'gzip' : 'none',
+  key: values.encrypt ? new SnapshotKey(randomBytes(32)) : null,
   past: { newest: null, isInDoubt: false },
   signal,
   wallTime: () => new Date(),
@@ -48,7 +54,7 @@ const record = await saveSnapshot({
 });
 const tookMs = performance.now() - startedAtMs;
 const extraMb = memoryMb('VmHWM') - before;
-console.log(JSON.stringify({ tookMs, cpuMs: cpuMs(), extraMb, bytes: record.content.sizeBytes }));
+console.log(JSON.stringify({ tookMs, cpuMs: cpuMs(), extraMb, bytes: record.stored.sizeBytes }));
 store.objects.close();
 endpoint.close();
 
