@@ -1,7 +1,11 @@
 import { snapshotsOf } from '../../../../machines/backup/graph/graph.ts';
 import type { TakenSnapshot } from '../../../../machines/backup/snapshot-facts.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
-import { newestIfCurrent, storedLineageState } from '../../../../machines/backup/stored-lineage.ts';
+import {
+  newestIfCurrent,
+  type StoredLineageState,
+  storedLineageState,
+} from '../../../../machines/backup/stored-lineage.ts';
 import { loadingMs } from '../../../../machines/database-time.ts';
 import { votersKeyOf, votersOf } from '../../../../machines/quorum.ts';
 import { untilAborted } from '../../../adapters/object-stores/retry.ts';
@@ -104,7 +108,7 @@ export class SnapshotTaker {
     if (listing.mark === null) await this.#deps.memory.markStore(signal);
     await this.#deps.arbiter.refuseDamaged(request.endpoint, signal);
     const lineageSnapshots = snapshotsOf(listing.entries, request.lineage);
-    const lineageState = storedLineageState(listing, request.lineage);
+    const lineageState = reusable(storedLineageState(listing, request.lineage), this.#deps.config);
     const bounds = { signal, isPatient: true };
     const { raftAppliedIndex: raftIndex, ...status } = await request.endpoint.status(bounds);
     const { members } = await request.endpoint.memberList(bounds);
@@ -179,6 +183,13 @@ export class SnapshotTaker {
     const verdict = await this.#deps.compare(request, signal).catch(() => null);
     return verdict === 'same';
   }
+}
+
+/** Turning compression off prepares a downgrade, so the backup must not rest on version 2. */
+function reusable(state: StoredLineageState, config: SnapshotConfig): StoredLineageState {
+  return state.newest?.record.version === 2 && !config.compression
+    ? { ...state, newest: null }
+    : state;
 }
 
 interface StallLimit {
