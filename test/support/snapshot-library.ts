@@ -65,8 +65,8 @@ export const damages = {
   flipped: (directory: string) =>
     rewrite(directory, 'etcd.backup.gz', (bytes) => {
       const middle = bytes.length >> 1;
-      bytes.writeUInt8(bytes.readUInt8(middle) ^ 1, middle);
-      return bytes;
+      // With a single flipped bit, compressed data can still unpack to the same content.
+      return Buffer.from(bytes.map((byte, at) => (Math.abs(at - middle) < 8 ? ~byte : byte)));
     }),
   'of a newer etcd': (directory: string) =>
     rewrite(directory, 'e2d.json', (bytes) =>
