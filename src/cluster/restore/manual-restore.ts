@@ -19,6 +19,7 @@ import { e2dVersion } from '../../base/config/e2d-version.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { isKnownToExist } from '../../base/files/exists.ts';
+import { statusOfBuilt } from './builder/built-status.ts';
 import type { RestoreProgressCallbacks } from './fetch-plan.ts';
 import {
   manualRestorePlanFor,
@@ -169,7 +170,7 @@ export class ManualRestore {
     this.#peers = [...this.#peers, ...peersIfMember(currentMembers, { ...this.#deps, identity })];
     await refuseWhileServing(this.#peers, this.#deps);
     const tool = snapshotTool(binaries);
-    const status = await tool.status(to, { signal });
+    const status = await (changes.changesUpTo === null ? tool.status : statusOfBuilt)(to, { signal });
     const revisionBump = (await tool.canBump({ signal })) ? {} : { jumps: 0 };
     const id = source.kind === 'store' ? source.plan.entry.id : basename(source.path);
     await this.#staging.keep(to, sha256);

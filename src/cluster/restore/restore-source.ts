@@ -128,7 +128,7 @@ export function recordedMembers(source: ManualRestoreSource): readonly ClusterPe
 export function snapshotFactsOf(
   source: ManualRestoreSource,
   { id, sha256, revision }: PinnedSnapshot,
-  { keys: rows, sizeBytes }: SnapshotStatus,
+  { keys: rows, sizeBytes }: Pick<SnapshotStatus, 'keys' | 'sizeBytes'>,
 ): SnapshotFacts {
   const facts = { id, sha256, revision, rows, sizeBytes };
   if (source.kind === 'file') {

@@ -5,6 +5,7 @@ import type { EtcdSettings } from '../../../machines/desired-state.ts';
 import type { BootstrapPlan, PinnedSnapshot } from '../../../machines/facts.ts';
 import { initialClusterOf } from '../../../machines/lifecycle/plan.ts';
 import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
+import { readDatabaseEnd } from '../../adapters/etcd/data-dir/database-end.ts';
 import { moveAside, movedAsideAt, moveIntoPlace } from '../../adapters/etcd/data-dir/move-aside.ts';
 import type { Clock } from '../../base/clock/clock.ts';
 import { TimeLeft } from '../../base/clock/time-left.ts';
@@ -24,6 +25,14 @@ export interface StagedContent {
   readonly sha256: string;
   /** What the replay of its changes could not restore exactly. */
   readonly warnings: readonly string[];
+}
+
+interface ContentSource {
+  readonly name: string;
+  readonly warnings: readonly string[];
+  readonly verifiedRevision: number | null;
+  /** A replay has checked the snapshot's pages, and written this file. */
+  readonly isBuilt?: boolean;
 }
 
 /** Kept with the restored data, because another process may install it and write the receipt. */
@@ -47,8 +56,8 @@ export interface StagingDeps {
  */
 export class RestoreStaging {
   readonly #deps: StagingDeps;
-  /** The SHA-256 of each content file that this process has added, and its verified revision. */
-  readonly #contents = new Map<string, number | null>();
+  /** The SHA-256 of each content file that this process has added, and what is known of it. */
+  readonly #contents = new Map<string, ContentSource | undefined>();
   /** The same files, keyed by the name of their source. */
   readonly #bySource = new Map<string, StagedContent>();
   #progress: string | null = null;
@@ -89,9 +98,9 @@ export class RestoreStaging {
   }
 
   /**
-   * Verifies a content file by having etcd's tool read every page. Returns the values that a plan
-   * pins, with `jumps` 0 if that tool cannot bump revisions. If the check fails, removes the file
-   * and throws (`E2D_SNAPSHOT_CORRUPT` for damage).
+   * Verifies a content file by having etcd's tool read every page, unless a replay has built it.
+   * Returns the values that a plan pins, with `jumps` 0 if that tool cannot bump revisions. If the
+   * check fails, removes the file and throws (`E2D_SNAPSHOT_CORRUPT` for damage).
    */
   async admit(
     { sha256, id }: Pick<PinnedSnapshot, 'sha256' | 'id'>,
@@ -99,10 +108,10 @@ export class RestoreStaging {
   ): Promise<PinnedSnapshot> {
     const tool = await this.#snapshotTool(bounds.signal);
     try {
-      const { revision } = await traced(
-        'verification',
-        tool.status(this.#contentPath(sha256), bounds),
-      );
+      const file = this.#contentPath(sha256);
+      const { revision } = this.#contents.get(sha256)?.isBuilt
+        ? await readDatabaseEnd(file)
+        : await traced('verification', tool.status(file, bounds));
       return { id, sha256, revision, ...((await tool.canBump(bounds)) ? {} : { jumps: 0 }) };
     } catch (error) {
       await this.#removeContent(sha256);
@@ -119,14 +128,10 @@ export class RestoreStaging {
   async keep(
     file: string,
     sha256: string,
-    source?: {
-      readonly name: string;
-      readonly warnings: readonly string[];
-      readonly verifiedRevision: number | null;
-    },
+    source?: ContentSource,
   ): Promise<void> {
     await rename(file, this.#contentPath(sha256));
-    this.#contents.set(sha256, source?.verifiedRevision ?? null);
+    this.#contents.set(sha256, source);
     if (source !== undefined)
       this.#bySource.set(source.name, { sha256, warnings: source.warnings });
   }
@@ -184,7 +189,7 @@ export class RestoreStaging {
       signal,
     });
     await verifyRestoredDataDir(partialDir);
-    const verified = this.#contents.get(sha256);
+    const verified = this.#contents.get(sha256)?.verifiedRevision;
     if (verified) await writeFileAtomically(join(partialDir, verifiedFile), `${verified}\n`);
     await rename(partialDir, staged);
     await syncDirectory(this.directory);
