@@ -8,19 +8,20 @@ const mebibyte = 2 ** 20;
 /** Default costs in milliseconds: per revision, and per MiB of the other amounts. */
 const costs = {
   /** Roughly those of a two-core machine. */
-  unpacked: { snapshot: 10, copy: 8, changes: 15, revision: 0.05 },
+  built: { snapshot: 12, copy: 4, changes: 10, revision: 0.015 },
   /**
-   * For restore tests and event logs of earlier versions, which have only stored sizes. Do not
-   * change these, because a replay of such an event log must make the same decisions.
+   * The others are for event logs of earlier versions, the oldest of which have only stored sizes.
+   * Do not change them, because a replay of such an event log must make the same decisions.
    */
+  unpacked: { snapshot: 10, copy: 8, changes: 15, revision: 0.05 },
   stored: { snapshot: 20, copy: 10, changes: 100, revision: 0.1 },
 };
 
 /** Returns the default time of both phases of a restore. */
 function modelOf(work: RestoreWork, unit: keyof typeof costs) {
-  const { snapshotBytes, changeBytes } = (unit === 'unpacked' && work.unpacked) || work;
+  const { snapshotBytes, changeBytes } = (unit !== 'stored' && work.unpacked) || work;
   const { snapshot, copy, changes, revision } = costs[unit];
-  // Even one change needs a scratch etcd with its own copy of the database.
+  // Even one change needs a new copy of the database.
   const bytesMs = (copy * snapshotBytes + changes * changeBytes) / mebibyte;
   return {
     snapshotMs: 1_000 + (snapshot * snapshotBytes) / mebibyte,
@@ -39,8 +40,12 @@ function calibrate(modelMs: number, testedModelMs: number, measuredMs: number): 
 }
 
 /** A restore test corrects each phase separately, because they depend on different resources. */
-export function restoreDurationMs(work: RestoreWork, test: SnapshotRestoreTest | null): number {
-  const unit = work.unpacked && (test?.measured ?? work).unpacked ? 'unpacked' : 'stored';
+export function restoreDurationMs(
+  work: RestoreWork,
+  test: SnapshotRestoreTest | null,
+  method: 'built' | 'unpacked' = 'built',
+): number {
+  const unit = work.unpacked && (test?.measured ?? work).unpacked ? method : 'stored';
   const model = modelOf(work, unit);
   if (!test?.measured || test.rtoMs === null) return model.snapshotMs + model.replayMs;
   const { measured, rtoMs } = test;
@@ -72,9 +77,10 @@ export function estimateRestoreTime(
   });
   const work = workWith(Math.max(0, (followed?.revision ?? 0) - last.revision), followed);
   const shortest = workWith(Math.min(1, work.revisions));
+  const method = settings.snapshots?.buildsDatabase ? 'built' : 'unpacked';
   return {
-    estimateMs: Math.round(restoreDurationMs(work, proof)),
-    minimumMs: Math.round(restoreDurationMs(shortest, proof)),
+    estimateMs: Math.round(restoreDurationMs(work, proof, method)),
+    minimumMs: Math.round(restoreDurationMs(shortest, proof, method)),
     targetMs: settings.snapshots?.restoreTimeTargetMs ?? null,
     isCalibrated: proof?.measured !== undefined,
   };

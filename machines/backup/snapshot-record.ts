@@ -167,7 +167,11 @@ export interface RestoreTestRecord {
    * What was restored in `rtoMs`, and how much of that time the replay took. Absent if the restore
    * did not finish, and in results of earlier versions.
    */
-  readonly measured?: RestoreWork & { readonly replayMs: number };
+  readonly measured?: RestoreWork & {
+    readonly replayMs: number;
+    /** Absent up to 0.5.0, whose replay was much slower. */
+    readonly isBuilt?: true;
+  };
   readonly etcdVersion: string;
   /** Present if the snapshot's change log could not be verified with it, and says why. */
   readonly withoutChanges?: string;

@@ -83,6 +83,8 @@ export interface SnapshotSettings {
   readonly backupDelayMs?: number;
   /** A change log that is starting needs no snapshot. Absent in older event logs. */
   readonly awaitsChangeLog?: true;
+  /** A replay starts no etcd, which the restore time reflects. Absent in older event logs. */
+  readonly buildsDatabase?: true;
   /** The interval between full snapshots during continuous backup. */
   readonly fullIntervalMs?: number;
   /** A snapshot is taken early if a restore would take longer. Absent if there is no target. */

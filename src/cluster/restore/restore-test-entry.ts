@@ -250,7 +250,7 @@ async function fetchForRestoreTest(
       hasTrailer,
       verifiedRevision,
       problem,
-      measured: { ...(await workOf(entry.record, replayed, request)), replayMs },
+      measured: { ...(await workOf(entry.record, replayed, request)), replayMs, isBuilt: true },
       checkMs: clock.nowMs() - endMs,
     };
   } catch (error) {

@@ -36,7 +36,12 @@ test('records the default settings in the released format', async () => {
   });
 });
 
-const continuous = { backupDelayMs: 5_000, awaitsChangeLog: true, fullIntervalMs: 86_400_000 };
+const continuous = {
+  backupDelayMs: 5_000,
+  awaitsChangeLog: true,
+  buildsDatabase: true,
+  fullIntervalMs: 86_400_000,
+};
 
 test.each([
   [{}, { ...continuous, restoreTimeTargetMs: 300_000 }],

@@ -104,6 +104,7 @@ const storedRestoreTestSchema = z.object({
       changeBytes: count,
       unpacked: z.object({ snapshotBytes: count, changeBytes: count }).exactOptional(),
       replayMs: count,
+      isBuilt: z.literal(true).exactOptional(),
     })
     .exactOptional(),
   etcdVersion: z.string(),

@@ -65,7 +65,7 @@ export function reportedRestoreTest(
   const prefix = withoutChanges === undefined ? '' : `${withoutChanges} The snapshot alone: `;
   const message = `${prefix}${restoreTest.sentence}`;
   const outcome = reportedTestOutcome(restoreTest);
-  const calibration = measured && outcome !== 'failed' ? { measured } : {};
+  const calibration = measured?.isBuilt && outcome !== 'failed' ? { measured } : {};
   return {
     snapshotId,
     outcome,

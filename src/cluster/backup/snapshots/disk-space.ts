@@ -31,10 +31,10 @@ export function restoreSpaceForEntry(entry: SnapshotEntry, { withChanges = false
   return withChanges ? replaySpaceBytes(contentBytes) : 2 * contentBytes;
 }
 
-/** etcd preallocates its WAL, which also holds a batch of changes. */
-const walBytes = 256 * 2 ** 20;
+/** The builder writes a batch of changes twice. Afterwards, etcd's WAL needs less than that. */
+const changesBytes = 256 * 2 ** 20;
 
 /** Returns the disk space needed to replay changes onto a snapshot of this size. */
 export function replaySpaceBytes(contentBytes: number): number {
-  return 2 * contentBytes + walBytes;
+  return 2 * contentBytes + changesBytes;
 }

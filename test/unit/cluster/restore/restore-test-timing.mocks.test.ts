@@ -108,6 +108,15 @@ test('a restore test without changes measures only the snapshot', async () => {
   });
 });
 
+test('a restore test of 0.5.0 does not calibrate the estimate', () => {
+  const reported = reportedRestoreTest(record.id, {
+    ...{ version: 1, provenAt: record.takenAt, outcome: 'proven', sentence: '', keys: 1 },
+    ...{ revision: 10, rtoMs: 9_000, etcdVersion: record.etcdVersion },
+    measured: { snapshotBytes: 1, revisions: 1, changeBytes: 1, replayMs: 8_000 },
+  });
+  expect(reported.measured).toBeUndefined();
+});
+
 test('a damaged original fails the restore test although its copy is intact', async () => {
   const { objects, segments } = await backupWith(12);
   objects.put(segments[5]?.[0] ?? '', 'damaged');

@@ -31,6 +31,7 @@ const longTest: SnapshotRestoreTest = {
 interface Cluster {
   readonly test?: SnapshotRestoreTest | null;
   readonly targetMs?: number;
+  readonly buildsDatabase?: true;
   readonly snapshotBytes?: number;
   /** Absent in event logs of earlier versions. */
   readonly unpackedBytes?: number;
@@ -40,6 +41,7 @@ interface Cluster {
 function leader({
   test = longTest,
   targetMs,
+  buildsDatabase,
   snapshotBytes = 100 * mebibyte,
   ...size
 }: Cluster = {}) {
@@ -49,6 +51,7 @@ function leader({
     presumeLostAfterMs: null,
     backupDelayMs: 5_000,
     fullIntervalMs: 86_400_000,
+    ...(buildsDatabase && { buildsDatabase }),
     ...(targetMs && { restoreTimeTargetMs: targetMs }),
   };
   const taken = { id: 's1', revision: base, storedBytes: snapshotBytes, ...size, atMs: 0 };
@@ -123,6 +126,11 @@ describe('the estimated restore time', () => {
         minimumMs: 3_800,
       });
     }
+  });
+
+  test('is shorter for a node that builds the database itself', () => {
+    const run = leader({ test: null, unpackedBytes: 100 * mebibyte, buildsDatabase: true });
+    expect(estimateOf(write(run, 100_000, mebibyte, 300 * mebibyte))).toBe(8_100);
   });
 
   test('compares sizes of the same kind with those of the restore test', () => {
