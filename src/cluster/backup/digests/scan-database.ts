@@ -10,6 +10,7 @@ import { SpilledWords } from './spilled-words.ts';
 import type { Words } from './words.ts';
 
 const chunkBytes = 256 * 1024;
+const readAheadBytes = 2 ** 20;
 const bytesBetweenPauses = 512 * 1024;
 
 /** Computes digests from the chunks of a bbolt file, with or without etcd's SHA-256 trailer. */
@@ -38,11 +39,18 @@ export async function digestsOfFile(path: string, options: ScanOptions): Promise
   const file = await open(path, 'r');
   const scan = databaseScanIn()(options);
   try {
-    for (const chunk = Buffer.allocUnsafe(chunkBytes); ; ) {
-      const { bytesRead } = await file.read(chunk, 0, chunkBytes);
-      if (bytesRead === 0) return await scan.finish();
-      await scan.add(chunk.subarray(0, bytesRead));
+    const read = (into: Buffer) => file.read(into, 0, into.length);
+    let spare: Buffer = Buffer.allocUnsafe(readAheadBytes);
+    let next = await read(Buffer.allocUnsafe(readAheadBytes));
+    while (next.bytesRead > 0) {
+      const { buffer, bytesRead } = next;
+      const reading = read(spare);
+      // It is awaited below, unless the scan fails first.
+      reading.catch(() => undefined);
+      await scan.add(buffer.subarray(0, bytesRead));
+      [next, spare] = [await reading, buffer];
     }
+    return await scan.finish();
   } finally {
     await scan.discard();
     await file.close();

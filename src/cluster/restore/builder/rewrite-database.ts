@@ -1,4 +1,4 @@
-import { rename } from 'node:fs/promises';
+import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type BoltEntry, BoltSource, bytesIn } from '../../../adapters/etcd/data-dir/bolt-copy.ts';
 import type { ScannedEntry } from '../../../adapters/etcd/data-dir/bolt-scan.ts';
@@ -53,6 +53,8 @@ export async function rewriteDatabase(request: Rewrite): Promise<void> {
       return root.finish();
     }),
   );
+  // ext4 writes a file to disk at once if its rename replaces another.
+  await rm(file);
   await rename(result, file);
 }
 
