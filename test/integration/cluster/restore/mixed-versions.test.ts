@@ -184,7 +184,8 @@ describe.skipIf(!hasCommit(latestReleaseCommit))('an upgrade from the latest rel
     const backUpWith = async (program: Program, continuesFrom?: number) => {
       await client.hasWritten(5);
       const flags = ['--etcd-endpoints', `http://${node.endpoint}`, ...store.flags, ...writerFlags];
-      const backup = new BackupProcess(flags, {}, program);
+      // The release cannot read compressed, encrypted snapshots.
+      const backup = new BackupProcess([...flags, '--snapshot-compression=false'], {}, program);
       onTestFinished(() => backup.destroy());
       await backup.hasStored(await mark(node));
       // A first snapshot may be newer than the previous write, but not than this one.
