@@ -20,7 +20,8 @@ type CommandGroup =
   | 'pki'
   | 'reset'
   | 'run'
-  | 'snapshot';
+  | 'snapshot'
+  | 'switchover';
 
 /** The arguments of `e2d`. The commands that discard writes take their point only as a value. */
 export type SuggestedCommand =
