@@ -44,6 +44,8 @@ export function adviceTexts(report: UsageReport, reach: Reach): Paragraph[] {
   // A raised quota makes room, but leaves the cause.
   const label =
     steps.length === 0 || isOnlyAlarm ? 'Lasting fix, if it keeps growing' : 'Lasting fix';
+  const isAlmostEmpty =
+    report.cause.bytes === 0 || (steps.length === 0 && report.largestMemberBytes < minGainBytes);
   const fix = [...(isOnlyAlarm ? [describeCause(report)] : []), `${label}: ${lastingFix(report)}`];
   return [
     { text: isOnlyAlarm ? describeAlarm(report) : describeCause(report) },
@@ -51,7 +53,7 @@ export function adviceTexts(report: UsageReport, reach: Reach): Paragraph[] {
     ...whileStopped(report),
     ...steps,
     ...replacements,
-    ...(report.cause.bytes === 0 ? [] : [{ text: fix.join(' ') }]),
+    ...(isAlmostEmpty ? [] : [{ text: fix.join(' ') }]),
   ];
 }
 

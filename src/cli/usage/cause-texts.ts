@@ -15,7 +15,7 @@ export function describeCause({ cause, leases, source }: UsageReport): string {
     case 'rewritten-key':
       return `${largest} comes from rewrites of one key, ${cause.name} (${size})${writer}.`;
     case 'free-pages':
-      return `${largest} is free pages (${size}), which compacted revisions left behind.`;
+      return `${largest} is free pages (${size}), which etcd has not reused yet.`;
     case 'leases':
       return `${largest} is ${formatCount(leases)} leases and their keys (${size}).`;
     case 'helm-history':
@@ -45,7 +45,11 @@ export function lastingFix(report: UsageReport): string {
     case 'rewritten-key':
       return `make ${writer} write less often. A manual compaction does not last.`;
     case 'free-pages':
-      return 'defragment after large deletions. etcd reuses free pages, but never releases them.';
+      // Large writes leave free pages too, and without compaction the database fills again.
+      return (
+        (report.compactedRevision > 0 ? null : compactionFix(report)) ??
+        'defragment after large deletions. etcd reuses free pages, but never releases them.'
+      );
     case 'leases':
       return 'make the application share leases, instead of creating one for each write.';
     case 'helm-history':
