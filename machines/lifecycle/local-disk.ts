@@ -84,7 +84,9 @@ export function askForeignData(facts: LifecycleFacts): Decision | null {
       takeAction('repair-disk', [{ action: 'attach-disk' }]),
       takeAction(
         'move-data-aside',
-        'Or move the directory "member" out of the data directory, and this node joins as a new member once the others have quorum.',
+        identity.requiredSize === 1
+          ? 'Or move the directory "member" out of the data directory, and e2d treats that as a lost disk.'
+          : 'Or move the directory "member" out of the data directory, and this node joins as a new member once the others have quorum.',
       ),
       ...remediesAfterEtcdutl(facts),
     ),

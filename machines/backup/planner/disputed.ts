@@ -19,8 +19,13 @@ export function unlessDisputed(
   const earlier = end ? endsOf(end) : [];
   const why = [
     `the backup is disputed (S38). At ${dispute.since.takenAt}, etcd's data contradicted it, and either side may be damaged.`,
-    ...earlier.map((point) => `${nameOf(point)} is the backup from before, without later writes.`),
-    ...current.map((point) => `${nameOf(point)} has etcd's data since then.`),
+    ...earlier.map(
+      (point) =>
+        `${nameOf(point)} has the earlier backup's data, up to revision ${point.revision}.`,
+    ),
+    ...current.map(
+      (point) => `${nameOf(point)} has etcd's data, up to revision ${point.revision}.`,
+    ),
   ].join(' ');
   const points = dispute.hasMajority ? [...current, ...earlier] : [...earlier, ...current];
   return refusePoint('forked', { point: 'the latest revision', why }, points);

@@ -114,11 +114,16 @@ export function planEndOfHistory(
     requester,
   );
   if (plan.kind !== 'plan' || heir === undefined) return plan;
-  const event =
-    eventBetween(lineage, heir) === 'gap' ? 'The backup has a gap' : 'The cluster was rolled back';
   const later = pointArgument(endOfHistory(heir.id));
-  const warning = `${event} after this point. Its later writes are in ${later}.`;
+  const warning = `${describeEnd(lineage, heir)} after this point. Its later writes are in ${later}.`;
   return { ...plan, warnings: [...plan.warnings, warning] };
+}
+
+function describeEnd(lineage: string, heir: E2dEntry): string {
+  if (heir.record.contradiction?.isRevert === false) return 'The cluster contradicted the backup';
+  return eventBetween(lineage, heir) === 'gap'
+    ? 'The backup has a gap'
+    : 'The cluster was rolled back';
 }
 
 /**

@@ -28,8 +28,8 @@ function detailsOf(problem: MemberProblem, member: Member, context: NodeContext)
     case 'missing-files':
       return (
         '. Do not stop it: it still has the files open. If only member/snap/db is missing, run ' +
-        `${quotedCommand('defrag', member.name)} to write it again. Otherwise take a snapshot, ` +
-        'and then replace the member or restore the cluster'
+        `${quotedCommand('defrag', member.name)} to write it again. Otherwise see ` +
+        'docs/runbooks/a-member-is-degraded.md'
       );
     case 'wrong-peer-url': {
       const alive = context.peers.filter(({ liveness }) => liveness === 'alive');

@@ -87,6 +87,7 @@ export function disputeWarning(
   return (
     `the backup is disputed (rule S38): ${cause}. Both are kept, and a restore asks which to ` +
     `use. If etcd's data is correct, run ${accept}. ` +
-    `Otherwise restore ${pointArgument(endOfHistory(snapshotId))}, which lacks all later writes`
+    `Otherwise restore ${pointArgument(endOfHistory(snapshotId))}, which lacks later writes. ` +
+    'To find the keys that differ, see docs/runbooks/members-have-different-data.md'
   );
 }
