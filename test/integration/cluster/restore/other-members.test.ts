@@ -131,6 +131,10 @@ test.each([
   for (const node of reverted) await copyMachine(node, '', '.copy');
   await cluster.startHealthy();
   await backUpValue('undone', cluster.nodes);
+  // Writes that are only in its log could be dropped by `--force-new-cluster`.
+  await until('the third database has the write', async () =>
+    (await readFile(join(third.dataDir, 'member/snap/db'))).includes('<<undone>>'),
+  );
   await killAll();
   for (const node of reverted) await copyMachine(node, '.copy', '');
   if (isAsked) {
