@@ -134,6 +134,10 @@ test.skipIf(!hasCommit(latestReleaseCommit))(
     const binaries = await useVersion(versions[0] ?? '');
     const source = temporaryDirectory('released');
     extractRelease(latestReleaseCommit, source);
+    await copyFile(
+      new URL('../../../../../tsconfig.json', import.meta.url),
+      join(source, 'tsconfig.json'),
+    );
     const released = await import(join(source, 'src/cluster/restore/offline/replay-changes.ts'));
     const before = (history: RandomHistory) => history.steps(20);
     const live = await liveHistory('builder', { binaries, before, shortestTtl: 600 });
