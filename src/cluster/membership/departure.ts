@@ -78,7 +78,7 @@ export async function planDeparture(
   after: Pick<LeavingMember, 'mayReturn'>,
   { etcd, endpoints, report, bounds }: ReachedCluster,
 ): Promise<DeparturePlan> {
-  const seen = await probeCluster({ own: etcd, endpoints }, bounds.signal);
+  const seen = await probeCluster({ own: etcd, endpoints, report }, bounds.signal);
   const member = selectMember(name, seen.members, { report });
   if (seen.members.length === 1) throw lastMemberError(memberName(member));
   const { record, orders } = await readClusterRequests(etcd, bounds);

@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { checkQuorumMargin } from '../../../../machines/preflight/quorum-margin.ts';
+import type { MemberReport } from '../../../../machines/status-report.ts';
 import { EtcdError } from '../../../../src/adapters/etcd/client/etcd-error.ts';
 import { systemClock } from '../../../../src/base/clock/clock.ts';
 import {
@@ -99,4 +101,11 @@ test('a transfer that times out is not repeated, because each one pauses writes'
   });
   await expect(transferOwnLeadership(cluster, [], signal)).rejects.toThrow('took too long');
   expect(requests).toEqual(['mc']);
+});
+
+test('S27: a preview knows of the deleted files that a node reports', async () => {
+  const { cluster } = clusterOf('a', () => undefined);
+  const report = { members: [{ id: 'mc', problem: 'missing-files' } as MemberReport] };
+  const [finding] = checkQuorumMargin(await probeCluster({ ...cluster, report }, signal));
+  expect(finding?.cause).toContain('c is not healthy');
 });
