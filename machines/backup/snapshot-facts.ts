@@ -56,6 +56,8 @@ export interface OfferedPoint {
   readonly name: string;
   /** The peer URLs of the members that its snapshot lists. */
   readonly peerUrls: readonly string[];
+  /** S35: present if only an operator can choose between this point and others. */
+  readonly choice?: { readonly why: string; readonly names: readonly string[] };
 }
 
 /** The cluster that a snapshot was taken from, as it was at that time. */

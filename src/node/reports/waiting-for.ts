@@ -79,7 +79,25 @@ function decisionWait({ context, hasTag }: NodeSnapshot): WaitReport | null {
   // Between two attempts of a failed restore, the remedies must still name its restore points.
   const isRetrying = fault !== null && message.endsWith(fault.message);
   const ofRestore = isRetrying && isBackupDamage(fault.code) ? backupRemedies(context) : {};
-  return { rule, sentence: message, command, ...(remedies && { remedies }), ...ofRestore };
+  const sentence = message + describeChoice(context, remedies);
+  return { rule, sentence, command, ...(remedies && { remedies }), ...ofRestore };
+}
+
+/** S35: a remedy that names one of several histories must not hide the others. */
+function describeChoice(
+  { storePoint }: NodeSnapshot['context'],
+  remedies: WaitReport['remedies'],
+): string {
+  if (storePoint?.choice === undefined) return '';
+  const { name, choice } = storePoint;
+  const offers = (remedies ?? []).flatMap((remedy) =>
+    remedy.kind === 'command' ? [remedy.args] : [],
+  );
+  if (!offers.some(([verb, point]) => verb === 'restore' && point === name)) return '';
+  const commands = [...new Set([name, ...choice.names])].map((one) =>
+    quotedCommand('restore', namedPoint(one)),
+  );
+  return `. Before you restore, note that ${choice.why} You can run ${commands.join(' or ')}`;
 }
 
 function bootstrapPlanWait({ context }: NodeSnapshot): WaitReport | null {

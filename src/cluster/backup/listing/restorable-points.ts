@@ -88,7 +88,16 @@ export async function pointInsteadOfLatest(
   const command = restoreTargetFor(requester.lineages[0] ?? null, backup, requester.nodes);
   if ((await works(requester)) && (await works(command))) return null;
   const point = await bestRestorablePoint(backup, requester);
-  return point && toOfferedPoint(point);
+  return point && { ...toOfferedPoint(point), ...(await choiceFor(requester, backup)) };
+}
+
+async function choiceFor(
+  requester: RestoreRequester,
+  backup: BackupReader,
+): Promise<Pick<OfferedPoint, 'choice'>> {
+  const latest = await backup.plan({ kind: 'latest' }, requester);
+  if (latest.kind === 'plan' || latest.reason !== 'forked' || !latest.unreachable) return {};
+  return { choice: { why: latest.unreachable.why, names: latest.nearest.map(nameOfPoint) } };
 }
 
 export function toOfferedPoint(point: RestorablePoint): OfferedPoint {

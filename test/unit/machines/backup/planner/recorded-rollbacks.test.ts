@@ -3,10 +3,14 @@ import { aliveRecordKey } from '../../../../../machines/backup/graph/alive-recor
 import { rollbackRecordKey } from '../../../../../machines/backup/graph/rollback-records.ts';
 import { revisionJump } from '../../../../../machines/backup/stored-lineage.ts';
 import type { PinnedSnapshot } from '../../../../../machines/facts.ts';
+import { advise, runCommand } from '../../../../../machines/remedy.ts';
+import { namedPoint } from '../../../../../machines/suggested-command.ts';
 import {
   anyEtcdVersion,
   type RestoreRequester,
 } from '../../../../../src/cluster/backup/listing/backup-reader.ts';
+import { pointInsteadOfLatest } from '../../../../../src/cluster/backup/listing/restorable-points.ts';
+import { waitingFor } from '../../../../../src/node/reports/waiting-for.ts';
 import { BackupFixture } from '../../../../support/built-backup.ts';
 import { parentAt } from '../../../../support/shared-store.ts';
 
@@ -70,4 +74,16 @@ test('S1: a rollback that the old cluster outlived discards nothing automaticall
   outlive();
   expect(await latest()).toBe(20);
   expect(await latest(witness)).toEqual([20, 10]);
+});
+
+test('S35: a new machine that waits for old members names the rollback and both points', async () => {
+  const { store, source } = rolledBack();
+  const requester = { lineages: [], etcdVersion: anyEtcdVersion };
+  const storePoint = await pointInsteadOfLatest(await store.reader(), requester);
+  const advice = advise(runCommand(['restore', namedPoint(String(storePoint?.name))]));
+  const decision = { kind: 'ask', rule: 'S2', reason: 'a member is missing', ...advice };
+  const context = { decision, storePoint, fault: null };
+  const wait = waitingFor({ context, hasTag: () => true } as never);
+  expect(wait?.sentence).toContain('records a rollback to revision 10');
+  expect(wait?.sentence).toContain(`"e2d restore ${source.id}`);
 });
