@@ -9,9 +9,9 @@ import { deadline, subscribe } from '../../base/clock/deadline.ts';
 import { pause } from '../../base/clock/pause.ts';
 import { hostPort } from '../../base/config/address.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
-import { noteDirectRoute } from '../../base/http/direct-routes.ts';
 import { ProxyRefusedError } from '../../base/http/get.ts';
 import { configuredProxy, hostOf, proxyFor } from '../../base/http/proxy.ts';
+import { noteDirectRoute } from './direct-routes.ts';
 
 /** The proxy may never answer, and the AWS clients wait only five seconds for a connection. */
 const headStartMs = 2_000;

@@ -1,5 +1,5 @@
-import { inodeRemedy } from '../files/inodes.ts';
 import { E2dError, textOf } from './e2d-error.ts';
+import { inodeRemedy } from './inodes.ts';
 import { say } from './say.ts';
 
 /** The remedy for `EROFS`. */

@@ -7,6 +7,7 @@ import type { ConnectionOptions, EndpointTls } from '../../adapters/etcd/client/
 import { createPinnedEndpoint } from '../../adapters/etcd/client/pinned-endpoint.ts';
 import { identityPath } from '../../adapters/etcd/data-dir/identity-file.ts';
 import { whyNoStatus } from '../../adapters/etcd/probes/failed-check.ts';
+import { directRouteWarnings } from '../../adapters/object-stores/direct-routes.ts';
 import { systemClock as clock } from '../../base/clock/clock.ts';
 import { e2dCommit } from '../../base/config/e2d-version.ts';
 import type { Endpoint, SnapshotConfig } from '../../base/config/node-config.ts';
@@ -16,7 +17,6 @@ import { storeReportOf } from '../../base/config/store-report.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { isKnownToExist } from '../../base/files/exists.ts';
 import { mountSourcesOf } from '../../base/files/mounts.ts';
-import { directRouteWarnings } from '../../base/http/direct-routes.ts';
 import type { Log } from '../../base/log/create-log.ts';
 import { backupOnlyActors } from '../../cluster/backup-only/actors.ts';
 import { readLineageGap } from '../../cluster/backup-only/lineage-gap.ts';

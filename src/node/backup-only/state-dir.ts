@@ -5,9 +5,9 @@ import type { Clock } from '../../base/clock/clock.ts';
 import { startPolling } from '../../base/clock/polling.ts';
 import { explainDiskError } from '../../base/errors/disk-errors.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { inodeShortage } from '../../base/errors/inodes.ts';
 import { writeFileAtomically } from '../../base/files/atomic-file.ts';
 import { isKnownToExist } from '../../base/files/exists.ts';
-import { inodeShortage } from '../../base/files/inodes.ts';
 import type { Log } from '../../base/log/create-log.ts';
 
 /** The `--state-dir` of e2d-backup.service. */

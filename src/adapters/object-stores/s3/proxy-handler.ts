@@ -1,12 +1,8 @@
 import type { Agent, AgentOptions } from 'node:https';
 import type { S3 } from '@aws-sdk/client-s3';
 import { systemClock } from '../../../base/clock/clock.ts';
-import {
-  noteDirectFailure,
-  noteDirectRoute,
-  prefersDirectRoute,
-} from '../../../base/http/direct-routes.ts';
 import { cloudAgent, usesProxy } from '../cloud-agent.ts';
+import { noteDirectFailure, noteDirectRoute, prefersDirectRoute } from '../direct-routes.ts';
 import { failureOf } from './errors.ts';
 
 export type RequestHandler = S3['config']['requestHandler'];

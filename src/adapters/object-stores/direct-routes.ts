@@ -1,4 +1,4 @@
-import { systemClock } from '../clock/clock.ts';
+import { systemClock } from '../../base/clock/clock.ts';
 
 /** After this time, the proxy gets another try. */
 const preferForMs = 5 * 60_000;
