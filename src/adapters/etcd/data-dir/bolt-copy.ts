@@ -6,7 +6,8 @@ import { BoltScan, readLeaf, type ScannedEntry, type ScannedPage } from './bolt-
 import { InvalidDatabase } from './bolt-tree.ts';
 import { type BoltWriter, bucketValue, TreeWriter } from './bolt-writer.ts';
 
-const bytesBetweenPauses = 2 ** 20;
+/** Reads block, and key order jumps through the file, so a megabyte can take a disk seconds. */
+const pauseEveryMs = 10;
 
 export interface BoltEntry {
   readonly key: Buffer;
@@ -24,7 +25,7 @@ export class BoltSource {
   readonly buckets = new Map<string, Buffer>();
   readonly #scan: BoltScan;
   readonly #signal: AbortSignal;
-  #pauseAtPages = 0;
+  #pauseAtMs = 0;
 
   private constructor(fd: number, meta: Meta, signal: AbortSignal) {
     this.pageSize = meta.pageSize;
@@ -73,14 +74,14 @@ export class BoltSource {
     for (const leaf of this.#scan.leaves(bucket)) {
       readLeaf(leaf, 0, onEntry);
       if (writer?.isFull) await writer.flush();
-      if (this.#scan.usedPages >= this.#pauseAtPages) await this.#pause();
+      if (performance.now() >= this.#pauseAtMs) await this.#pause();
     }
   }
 
   async *entries(bucket: Buffer): AsyncGenerator<BoltEntry> {
     for (const leaf of this.#scan.leaves(bucket)) {
       yield* copiesIn(leaf);
-      if (this.#scan.usedPages >= this.#pauseAtPages) await this.#pause();
+      if (performance.now() >= this.#pauseAtMs) await this.#pause();
     }
   }
 
@@ -106,8 +107,8 @@ export class BoltSource {
   }
 
   async #pause(): Promise<void> {
-    this.#pauseAtPages = this.#scan.usedPages + bytesBetweenPauses / this.pageSize;
     await setImmediate();
+    this.#pauseAtMs = performance.now() + pauseEveryMs;
     this.#signal.throwIfAborted();
   }
 }
