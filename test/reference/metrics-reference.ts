@@ -24,7 +24,7 @@ const complete = {
     },
   ],
   diskSpace: { freeBytes: 1, neededBytes: 1 },
-  verdicts: { etcd: unknown, quorum: null, backup: null, certificates: null },
+  verdicts: { etcd: unknown, quorum: null, backup: { state: 'healthy' }, certificates: null },
   security: { tlsStep: 'on', isTlsStepComplete: true },
   pause: null,
   needsOperator: false,
