@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { appendFile, mkdtemp, rename, rm, stat } from 'node:fs/promises';
+import { appendFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import { type RevisionBump, revisionBumpFor } from '../../../machines/backup/revision-bump.ts';
@@ -18,7 +18,11 @@ import { noteSpentBuffer } from '../../base/files/spent-buffers.ts';
 import { syncDirectory } from '../../base/files/sync-directory.ts';
 import { nameOfPlan } from '../../cluster/backup/change-log/point-names.ts';
 import { readStoredRevisions } from '../../cluster/backup/listing/latest-logs.ts';
-import { requireSpaceForFile } from '../../cluster/backup/snapshots/disk-space.ts';
+import {
+  contentBytesOf,
+  requireSpaceForFile,
+  restoreSpaceForEntry,
+} from '../../cluster/backup/snapshots/disk-space.ts';
 import {
   type FetchedPlan,
   type FetchPlanRequest,
@@ -31,6 +35,7 @@ import { traced } from '../../cluster/restore/traced.ts';
 import type { Invocation } from '../command.ts';
 import { formatSize } from '../output/amounts.ts';
 import { commandFlag, isOn } from '../own-flags.ts';
+import { makeExportDirectory } from './export-directory.ts';
 import { etcdMinorOf, locateEtcdFor } from './locate-etcd.ts';
 import { printWarnings } from './session.ts';
 
@@ -55,7 +60,11 @@ export async function buildExport(plan: RestorePlan, request: BuildRequest): Pro
       cause,
     });
   };
-  const workDir = await mkdtemp(join(dirname(request.to), '.e2d-moment-')).catch(throwUnwritable);
+  const bytes = needsRebuild(plan, request.invocation)
+    ? restoreSpaceForEntry(plan.entry, { withChanges: plan.ranges.length > 0 })
+    : contentBytesOf(plan.entry);
+  await requireSpaceForFile(request.to, bytes, 'the export');
+  const workDir = await makeExportDirectory(request.to).catch(throwUnwritable);
   try {
     const file = join(workDir, 'content');
     const built = await build(plan, { ...request, to: file, workDir });
@@ -72,7 +81,7 @@ type BuildContext = BuildRequest & Pick<FetchPlanRequest, 'workDir'>;
 async function build(plan: RestorePlan, context: BuildContext): Promise<BuiltFile> {
   const { entry } = plan;
   const { invocation, to: file, signal } = context;
-  const isRebuilt = plan.ranges.length > 0 || bumpAmount(invocation) !== undefined;
+  const isRebuilt = needsRebuild(plan, invocation);
   let stored: DatabaseState = { sizeBytes: 0, alarms: [] };
   const fetched = await fetchPlan(plan, {
     ...context,
@@ -94,6 +103,10 @@ async function build(plan: RestorePlan, context: BuildContext): Promise<BuiltFil
     return { sizeBytes: (await stat(file)).size, sha256, hasTrailer, verifiedRevision };
   const sealed = await seal(file, !isRebuilt && hasTrailer, signal);
   return { ...sealed, ...bump, hasTrailer: true, verifiedRevision };
+}
+
+function needsRebuild(plan: RestorePlan, invocation: Invocation): boolean {
+  return plan.ranges.length > 0 || bumpAmount(invocation) !== undefined;
 }
 
 function bumpAmount(invocation: Invocation): number | undefined {

@@ -11,7 +11,7 @@ import { nameOfPlan } from '../../cluster/backup/change-log/point-names.ts';
 import type { BackupReader } from '../../cluster/backup/listing/backup-reader.ts';
 import { findEntry } from '../../cluster/backup/listing/find.ts';
 import { restoreTargetFor } from '../../cluster/backup/listing/restorable-points.ts';
-import { contentBytesOf, requireSpaceForFile } from '../../cluster/backup/snapshots/disk-space.ts';
+import { requireSpaceForFile } from '../../cluster/backup/snapshots/disk-space.ts';
 import type { FetchRequest } from '../../cluster/backup/snapshots/fetch-snapshot.ts';
 import { fetchStored } from '../../cluster/backup/snapshots/fetch-stored.ts';
 import { laterChangesWarnings, previewPlan } from '../../cluster/recovery/restore-point.ts';
@@ -25,6 +25,7 @@ import { commandFlag, isOn, usageError } from '../own-flags.ts';
 import { pinnedTo, requestOf } from '../restore/restore-point.ts';
 import { chosenLineage, readBackup } from './backup-history.ts';
 import { type BuildRequest, buildExport } from './build-export.ts';
+import { unfinishedExportWarnings } from './export-directory.ts';
 import { pointInTimeOf } from './point-in-time.ts';
 import { inStore, printWarnings, type StoreSession } from './session.ts';
 
@@ -38,6 +39,7 @@ export async function run(invocation: Invocation): Promise<number> {
   return inStore(invocation, async (session) => {
     const { terminal } = invocation;
     const path = resolve(session.environment.cwd, output);
+    printWarnings(await unfinishedExportWarnings(path), invocation);
     const progress = byteProgress(terminal);
     const requestFor = ({ storedBytes: totalBytes }: SnapshotEntry): GetRequest => ({
       to: path,
@@ -190,7 +192,6 @@ async function getPlanned({
   };
   return runWithPlan(backup, query, async (plan) => {
     const request = requestFor(plan.entry);
-    await requireSpaceForFile(request.to, contentBytesOf(plan.entry));
     const id = nameOfPlan(plan);
     const point = await describePlan(plan, backup);
     printWarnings(plan.warnings, invocation);

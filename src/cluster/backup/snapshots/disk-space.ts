@@ -13,8 +13,12 @@ export async function requireDiskSpace(demand: SpaceDemand): Promise<void> {
  * Checks the disk space for a snapshot file. A missing directory is reported when the file is
  * created.
  */
-export async function requireSpaceForFile(path: string, bytes: number): Promise<void> {
-  const demand = { directory: dirname(path), bytes, operation: 'the snapshot file' };
+export async function requireSpaceForFile(
+  path: string,
+  bytes: number,
+  operation = 'the snapshot file',
+): Promise<void> {
+  const demand = { directory: dirname(path), bytes, operation };
   enforcePreflight(await probeDiskSpace(demand).catch(() => []));
 }
 
