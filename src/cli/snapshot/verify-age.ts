@@ -79,6 +79,10 @@ function notesOn(health: StoredBackupHealth) {
   const damage = damagedMembers && `the data of ${damagedMembers.join(' and ')} is damaged`;
   const cause = isDisputed ? 'the backup is disputed' : damage;
   const disagreement = cause && `${cause} (rule S38): run "e2d status" for the remedy`;
+  const keyChange =
+    health.missingKeyIds &&
+    'the encryption key has changed (rule S34), and this command lacks key ' +
+      `${health.missingKeyIds.join(' and ')}: pass each with --snapshot-decryption-key-file`;
   const future =
     futureMs !== null &&
     `a backup is dated ${utcSeconds(futureMs)}, in the future, and does not count: check the ` +
@@ -87,7 +91,7 @@ function notesOn(health: StoredBackupHealth) {
     atMs !== null &&
     !hasChangeLog &&
     'there is no change log, so an idle cluster and a stopped backup look alike';
-  return [disagreement, failedRestoreTest, future, noLog].filter(
+  return [disagreement, keyChange, failedRestoreTest, future, noLog].filter(
     (note) => typeof note === 'string',
   );
 }

@@ -3,6 +3,7 @@ import { snapshotsThatShowClones } from '../../../../machines/backup/graph/clone
 import { graphOf, latestHistoryOf, snapshotsOf } from '../../../../machines/backup/graph/graph.ts';
 import { openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
 import { snapshotsWithTests } from '../../../../machines/backup/graph/series.ts';
+import { missingKeyIds } from '../../../../machines/backup/key-change.ts';
 import {
   type LastBackup,
   lastBackupOf,
@@ -14,6 +15,7 @@ import { memberName } from '../../../../machines/quorum.ts';
 import type { BackupHealthReport, RestoreTestReport } from '../../../../machines/status-report.ts';
 import type { BackupReader } from '../listing/backup-reader.ts';
 import { listLastLogs } from '../listing/latest-logs.ts';
+import { restoreTargetFor } from '../listing/restorable-points.ts';
 import { backupVerdict, isBackupHealthy } from './backup-verdict.ts';
 import { failedRestoreTestWarning, restoreTestStatus } from './restore-test-status.ts';
 
@@ -35,6 +37,8 @@ export interface StoredBackupHealth extends LastBackup, Disagreement {
   readonly ageMs: number | null;
   readonly hasChangeLog: boolean;
   readonly failedRestoreTest: string | null;
+  /** If the encryption key has changed: the keys that are neither given nor retired. */
+  readonly missingKeyIds?: readonly string[];
 }
 
 /** Each lineage costs a listing, and one that still runs is among those with recent snapshots. */
@@ -81,7 +85,17 @@ function healthOf(snapshots: readonly E2dEntry[], backup: BackupReader, query: H
   const tested = snapshotsWithTests(entries, lineage ?? '');
   const { latest, ageMs } = restoreTestStatus(tested, new Date(query.nowMs));
   const proof = latest && { ...latest, ageMs: ageMs ?? 0, rtoSeconds: null };
-  return judge({ ...last, lineage, ...disagreementOf(snapshots, backup) }, proof, query);
+  const health = judge({ ...last, lineage, ...disagreementOf(snapshots, backup) }, proof, query);
+  return withKeyChange(health, backup);
+}
+
+/** S34: a caller without any key cannot tell a rotation from a lost key, so it only gets a note. */
+function withKeyChange(health: StoredBackupHealth, backup: BackupReader): StoredBackupHealth {
+  const { keyIds } = backup.requester(restoreTargetFor(null, backup));
+  const used = missingKeyIds(backup.listing, health.lineage ?? '', []);
+  const missing = used.filter((id) => !keyIds.includes(id));
+  if (used.length < 2 || missing.length === 0) return health;
+  return { ...health, missingKeyIds: missing, isHealthy: health.isHealthy && keyIds.length === 0 };
 }
 
 /** S38: what status reports, with the members of the newest snapshot. */

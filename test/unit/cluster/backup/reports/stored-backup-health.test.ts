@@ -1,12 +1,16 @@
 import { expect, test } from 'vitest';
 import { aliveRecordKey } from '../../../../../machines/backup/graph/alive-records.ts';
+import { nameOfRetiredKey } from '../../../../../machines/backup/key-change.ts';
 import {
   memberVerdictKey,
   settledDisputeKey,
 } from '../../../../../machines/backup/verdict-records.ts';
 import { checkAge, renderAge } from '../../../../../src/cli/snapshot/verify-age.ts';
+import { BackupReader } from '../../../../../src/cluster/backup/listing/backup-reader.ts';
 import { restoreTestKey } from '../../../../../src/cluster/backup/listing/layout.ts';
+import { Catalogue } from '../../../../../src/cluster/backup/listing/read-catalogue.ts';
 import { BackupFixture, second } from '../../../../support/built-backup.ts';
+import { goKey } from '../formats/samples.ts';
 import { buildRestoreTest } from '../listing/build-entries.ts';
 
 const hours = 3_600;
@@ -157,4 +161,22 @@ test('S38: the backup is unhealthy while a member counts as damaged', async () =
   expect((await checkAt(store, 30)).text).toMatch(/UNHEALTHY.*\n.*the data of b is damaged/);
   store.objects.put(memberVerdictKey({ ...verdict, number: 2, isDamaged: false }), '{}');
   expect(await checkAt(store, 30)).toMatchObject({ healthy: true });
+});
+
+test('S34: a changed key fails the check of a caller that has only some of the keys', async () => {
+  const [store, key] = [new BackupFixture(), await goKey()];
+  const keyId = 'a'.repeat(key.id.length);
+  store.snapshot(10, { encryptionKeyId: keyId });
+  store.snapshot(20, { encryptionKeyId: key.id });
+  const checkWithKey = async () => {
+    const view = { catalogue: new Catalogue(store.objects.open(null)), keys: [key] };
+    const backup = await BackupReader.open(view, { signal: new AbortController().signal });
+    return renderAge(
+      await checkAge(backup, { maxAgeMs: 300_000, nowMs: second(30), lineage: null }),
+    );
+  };
+  expect((await checkAt(store, 30)).text).toMatch(/healthy.*\n.*key has changed/);
+  expect(await checkWithKey()).toMatch(/UNHEALTHY.*\n.*lacks key a+:/);
+  store.objects.put(nameOfRetiredKey({ keyId, upToMs: second(10) }), '{}');
+  expect(await checkWithKey()).toContain('Backup: healthy');
 });
