@@ -6,14 +6,17 @@ export interface VoterHealth {
   readonly healthy: number;
   /** True while etcd's CORRUPT alarm is raised. */
   readonly hasDifferingData: boolean;
+  /** S38: the members that the backup has found damaged. */
+  readonly damagedNames?: readonly string[] | undefined;
   readonly members: readonly { readonly name: string; readonly problem?: MemberProblem }[];
 }
 
 /** Tells whether one healthy voter can stop. Status and the Helm chart's upgrade check use this. */
-export function safeToStopOneOf({ voters, healthy, hasDifferingData, members }: VoterHealth): {
+export function safeToStopOneOf(health: VoterHealth): {
   readonly safe: boolean;
   readonly reason: string;
 } {
+  const { voters, healthy, hasDifferingData, members, damagedNames: [damaged] = [] } = health;
   if (hasDifferingData) {
     return { safe: false, reason: 'the data of one member differs from the others' };
   }
@@ -21,6 +24,8 @@ export function safeToStopOneOf({ voters, healthy, hasDifferingData, members }: 
   const lost = members.find(({ problem }) => problem === 'missing-files');
   if (lost) return { safe: false, reason: `${lost.name} ${problemPhrases['missing-files']}` };
   if (quorumMargin(healthy, voters) >= 1) {
+    if (damaged)
+      return { safe: false, reason: `the data of ${damaged} is damaged, so replace it first` };
     return { safe: true, reason: `${healthy} of ${voters} voters are healthy` };
   }
   const needed = quorumOf(voters);

@@ -82,6 +82,16 @@ export function checkLeaderData(
   ];
 }
 
+/** S38: only warns, because a resize may be how the damaged member leaves. */
+export function checkResizeData(damagedNames: readonly string[] = []): readonly Finding[] {
+  return damagedNames.map((name) =>
+    warning(
+      `The data of ${name} is damaged. A resize may remove intact members, or copy the damage (S38).`,
+      `Run ${quotedCommand('node', 'replace', name)} first. To shrink, you can instead name intact members with --keep.`,
+    ),
+  );
+}
+
 /** S25: warns that a healthy member leaves only when all others are healthy. */
 export function checkDeparture(
   member: Member,

@@ -15,9 +15,10 @@ export interface Survivor {
   /**
    * Set if etcd cannot start on its data. With `wal` the database is still a source. `unexplained`
    * data is readable but may be wrong, so it is used only if an operator names it.
-   * `unchecked` data may hold anything.
+   * `unchecked` data may hold anything. S38: etcd does start on `outvoted` data, but the backup
+   * has found it damaged.
    */
-  readonly damage?: 'total' | 'wal' | 'unexplained' | 'unchecked';
+  readonly damage?: 'total' | 'wal' | 'unexplained' | 'unchecked' | 'outvoted';
 }
 
 export interface SurvivorStatus {

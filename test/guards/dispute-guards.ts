@@ -4,6 +4,19 @@ const file = 'test/unit/cluster/backup/disputes/arbiter.test.ts';
 
 export const disputeGuards: readonly Guard[] = [
   {
+    id: 'S38-recovery-source',
+    rule: 'S38',
+    guard: 'a recovery prefers an intact source with the same writes',
+    prevents: 'The cluster is rebuilt from a damaged member.',
+    file: 'src/cluster/recovery/plan-recovery.ts',
+    find: 'stored.damagedNames?.includes(one.name)',
+    without: 'false',
+    caughtBy: {
+      file: 'test/unit/cluster/recovery/plan-restore.test.ts',
+      test: 'prefers intact sources',
+    },
+  },
+  {
     id: 'S38-damaged-leader',
     rule: 'S38',
     guard: 'no member is replaced on request under a damaged leader',

@@ -56,7 +56,14 @@ export interface SourceChoice {
 
 /** Ranks the sources that were found. */
 export function recoveryViewOf(report: StatusReport, findings: RecoveryFindings): RecoveryView {
-  const { survivors, stored, movedAside } = findings;
+  const { stored, movedAside } = findings;
+  // S38: an intact source with the same writes comes first.
+  const survivors = findings.survivors.map(
+    (one): Survivor =>
+      one.status?.revision && stored.damagedNames?.includes(one.name)
+        ? { damage: 'outvoted', ...one }
+        : one,
+  );
   const { cluster } = report;
   const { latest, snapshots, parentLineage, problem: storeProblem, givenUp = [] } = stored;
   const isLocalLineage = latest.lineage === cluster.lineage;

@@ -1,7 +1,7 @@
 import { candidatesFor } from '../../../machines/backup/candidates.ts';
 import { needsNewerEtcd } from '../../../machines/backup/defects.ts';
 import { isListedAsEncrypted } from '../../../machines/backup/encryption.ts';
-import { hasLineage } from '../../../machines/backup/graph/graph.ts';
+import { hasLineage, snapshotsOf } from '../../../machines/backup/graph/graph.ts';
 import { lineagesSince } from '../../../machines/backup/graph/lineages.ts';
 import { undoneHistoryWarnings } from '../../../machines/backup/graph/rollbacks.ts';
 import type { Refusal, RestorePlan, RestorePoint } from '../../../machines/backup/planner/types.ts';
@@ -9,6 +9,7 @@ import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { parseRestorePointName } from '../../../machines/backup/snapshot-id.ts';
 import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { revisionReached } from '../../../machines/backup/stored-lineage.ts';
+import { latestVerdicts } from '../../../machines/backup/verdict-records.ts';
 import type { Identity } from '../../../machines/facts.ts';
 import { lineageOfNode } from '../../../machines/lifecycle/ancestry.ts';
 import { joinWithAnd } from '../../../machines/phrases.ts';
@@ -51,6 +52,8 @@ export interface StoredSources {
   readonly bestPoint?: BestPoint | undefined;
   /** The newer restorable points that the named snapshot gives up. */
   readonly givenUp?: readonly RestorablePoint[];
+  /** S38: the members that the backup has found damaged. */
+  readonly damagedNames?: readonly string[];
   readonly warnings?: readonly string[];
   /** Finds a snapshot by its id or an id prefix. Throws `E2D_SNAPSHOT_UNKNOWN`. */
   readonly find: (text: string) => StoredSource;
@@ -134,14 +137,20 @@ async function allSources(backup: BackupReader, query: RecoveryQuery): Promise<S
   const sources = sourcesWith({ plan: best, shown }, backup, search);
   const listedUpTo = refusal ? newestListedRevision(lineage ?? '', backup) : 0;
   const bestPoint = await ownBestPointFor(report, backup, parentLineage ?? null);
+  const damagedNames = damagedNamesIn(backup.listing, report);
   const found = {
     ...sources,
+    damagedNames,
     parentLineage,
     reached: Math.max(sources.reached, listedUpTo),
     bestPoint: bestPoint ?? undefined,
     warnings: [
       ...[unplanned, unnamed].flatMap((error) => error?.message ?? []),
       ...newerEtcdWarnings(bestPoint, etcd.version),
+      ...damagedNames.map(
+        (name) =>
+          `The data of ${name} is damaged (rule S38). A cluster that is rebuilt from it keeps the damage.`,
+      ),
     ],
   };
   if (named === null || named === 'this-node') return { ...found, ...(refusal && { refusal }) };
@@ -168,6 +177,18 @@ async function allSources(backup: BackupReader, query: RecoveryQuery): Promise<S
     ],
     givenUp: await pointsGivenUp(plan, backup, report),
   };
+}
+
+/** Without quorum, a node may not know the members. The newest snapshot also lists them. */
+function damagedNamesIn({ entries, verdicts = [] }: Listing, report: StatusReport): string[] {
+  const { cluster, etcd, members } = report;
+  const stored = snapshotsOf(entries, cluster.lineage ?? '')[0]?.record.members ?? [];
+  return latestVerdicts(verdicts)
+    .filter(({ isDamaged, clusterId }) => isDamaged && clusterId === cluster.id)
+    .flatMap(({ memberId }) => {
+      const known = etcd.membersInData ?? (members.length > 0 ? members : stored);
+      return known.find(({ id }) => id === memberId)?.name ?? [];
+    });
 }
 
 /** A cluster that was lost before it recorded its lineage knows its parent only from its plan. */

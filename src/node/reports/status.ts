@@ -225,7 +225,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
     ...(unusable && { unusableCertificates: unusable }),
     ...(inputs.security && { security: inputs.security }),
     ...(inputs.group && { autoScaling: inputs.group.report }),
-    safeToStopOne: safeToStopOne(snapshot, verdicts, unusable, members),
+    safeToStopOne: safeToStopOne(snapshot, verdicts, unusable, { members, snapshots }),
     ...reportedWarnings(warnings),
   };
   const { installing = null, timers = [] } = inputs;
@@ -539,7 +539,7 @@ function safeToStopOne(
   { context }: NodeSnapshot,
   { quorum }: Verdicts,
   unusable: StatusReport['unusableCertificates'] | null,
-  members: readonly MemberReport[],
+  { members, snapshots }: Pick<StatusReport, 'members' | 'snapshots'>,
 ): StatusReport['safeToStopOne'] {
   const { observation } = context;
   // A member that stops could not connect again.
@@ -563,6 +563,7 @@ function safeToStopOne(
     members,
     voters: voters.length,
     healthy: healthyVoters(observation.members, observation.statuses).length,
+    damagedNames: snapshots?.health?.damagedMembers,
     hasDifferingData: corruptWarning(context) !== null,
   });
 }

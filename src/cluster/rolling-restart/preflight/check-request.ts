@@ -1,18 +1,20 @@
 import type { ClusterDesiredState } from '../../../../machines/desired-state.ts';
 import { checkAlarms } from '../../../../machines/preflight/alarms.ts';
 import { type Finding, warning } from '../../../../machines/preflight/finding.ts';
-import { checkResize } from '../../../../machines/preflight/membership.ts';
+import { checkResize, checkResizeData } from '../../../../machines/preflight/membership.ts';
 import { checkQuorumMargin } from '../../../../machines/preflight/quorum-margin.ts';
 import { checkHazards, launchSteps } from '../../../../machines/preflight/versions.ts';
 import { lastRequestedSettings } from '../../../../machines/rolling-restart/next-settings.ts';
+import type { StatusReport } from '../../../../machines/status-report.ts';
 import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../../adapters/etcd/client/endpoint-pool.ts';
 import { flagProblems } from '../../local-member/flag-problems.ts';
 import type { LaunchPlan } from '../../local-member/host.ts';
-import { probeCluster, type ReportedCluster } from '../../membership/transfer-leadership.ts';
+import { probeCluster } from '../../membership/transfer-leadership.ts';
 
 /** What the preflight of a cluster-wide request needs, from the CLI or from the control store. */
-export interface RequestDeps extends Pick<ReportedCluster, 'report'> {
+export interface RequestDeps {
+  readonly report?: Pick<StatusReport, 'members' | 'snapshots'> | null;
   /** The member through which the cluster is probed. */
   readonly own: EtcdEndpoint;
   readonly endpoints: EndpointPool;
@@ -59,7 +61,11 @@ export async function checkSize(
 ): Promise<readonly Finding[]> {
   if (size === requiredSize) return [];
   const observation = await probeCluster(deps, deps.signal);
-  return [...(await probeAlarms(deps)), ...checkResize(size, observation)];
+  return [
+    ...(await probeAlarms(deps)),
+    ...checkResize(size, observation),
+    ...checkResizeData(deps.report?.snapshots?.health?.damagedMembers),
+  ];
 }
 
 async function probeAlarms({ own: etcd, signal }: RequestDeps): Promise<readonly Finding[]> {

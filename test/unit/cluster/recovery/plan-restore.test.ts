@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
+import { memberVerdictKey } from '../../../../machines/backup/verdict-records.ts';
 import { renderApproval } from '../../../../src/cli/restore/preview.ts';
 import { pointInsteadOfLatest } from '../../../../src/cluster/backup/listing/restorable-points.ts';
+import { recoveryViewOf } from '../../../../src/cluster/recovery/plan-recovery.ts';
 import {
   discardedRangeOf,
   findRestoreTarget,
@@ -87,4 +89,36 @@ test('S35: no range of revisions describes the loss for an undone history', asyn
   const node = { report, mode: 'goBack', askPosition: async () => null } as const;
   const target = await findRestoreTarget({ kind: 'snapshot', id }, await store.reader(), node);
   expect(discardedRangeOf(target)).toBeNull();
+});
+
+test('S38: a recovery prefers intact sources to a damaged member, and warns', async () => {
+  const store = new BackupFixture();
+  const [clusterId, voter] = ['c1', { learner: false, peerUrls: [], clientUrls: [] }];
+  const members = ['a', 'b'].map((id) => ({ ...voter, id, name: id }));
+  const { lineage } = store.snapshot(10, { clusterId, members });
+  store.objects.put(
+    memberVerdictKey({ clusterId, memberId: 'a', number: 1, isDamaged: true }),
+    '{}',
+  );
+  const cluster = { ...surveying.cluster, id: clusterId, lineage };
+  const report = { ...surveying, cluster, members: [] };
+  const query = { report, identity: null, named: null, nowMs: 0 };
+  const stored = await plannedSources(await store.reader(), query);
+  expect(stored.warnings?.join()).toContain('The data of a is damaged');
+  const status = {
+    clusterId,
+    raftTerm: 2,
+    index: 30,
+    revision: 20,
+    dbSizeBytes: 1,
+    isAtRest: false,
+  };
+  const common = { clusterId, status, clientUrl: '', hasData: true, problem: null };
+  const survivors = members.map(({ name }) => ({ ...common, name, isOwn: name === 'a' }));
+  const { ranked } = recoveryViewOf(report, { survivors, stored, movedAside: [] });
+  expect(ranked.best?.source).toMatchObject({ survivor: { name: 'b' } });
+  expect(ranked.sources[1], 'it can still be used').toMatchObject({
+    revision: 20,
+    excludedBecause: null,
+  });
 });

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { safeToStopOneOf } from '../../../../machines/membership/safe-to-stop.ts';
 import { checkAlarms } from '../../../../machines/preflight/alarms.ts';
 import { checkDiskSpace } from '../../../../machines/preflight/disk-space.ts';
 import { blocker, type Finding, warning } from '../../../../machines/preflight/finding.ts';
@@ -7,6 +8,7 @@ import {
   checkKept,
   checkLeaderData,
   checkResize,
+  checkResizeData,
 } from '../../../../machines/preflight/membership.ts';
 import {
   checkQuorumMargin,
@@ -120,6 +122,14 @@ describe('S27: preflight checks', () => {
     expect(check('b', 'a')).toEqual(advises('e2d switchover --to c'));
     expect(check('b', 'a', 'ab')).toEqual(advises('e2d node replace a'));
     expect([...check('a', 'a'), ...check('b', 'c')]).toEqual([]);
+  });
+
+  test('S38: a damaged member makes a stop unsafe, and blocks no resize', () => {
+    const health = { voters: 3, healthy: 3, hasDifferingData: false, members: [] };
+    expect(safeToStopOneOf(health).safe).toBe(true);
+    expect(safeToStopOneOf({ ...health, damagedNames: ['b'] }).safe).toBe(false);
+    expect(severities(checkResizeData(['b']))).toBe('warning');
+    expect(checkResizeData()).toEqual([]);
   });
 
   test('blocks while etcd rejects writes', () => {
