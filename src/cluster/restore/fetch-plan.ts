@@ -19,6 +19,7 @@ import type { BackupReader } from '../backup/listing/backup-reader.ts';
 import type { OpenSnapshots } from '../backup/open-snapshots.ts';
 import { type FetchRequest, fetchSnapshot } from '../backup/snapshots/fetch-snapshot.ts';
 import { type DigestCheck, digestCheckFor } from './digest-check.ts';
+import type { BuiltStatus } from './offline/replay.ts';
 import { replayChanges } from './offline/replay-changes.ts';
 import { refuseNewerSnapshot } from './refuse-newer.ts';
 import { traced } from './traced.ts';
@@ -59,6 +60,8 @@ export interface FetchedPlan {
   readonly verifiedDigest?: string | undefined;
   /** The snapshot's hash, combined with that of the changes. Every node gets the same. */
   readonly sha256: string;
+  /** Absent unless the builder wrote the file. */
+  readonly built?: BuiltStatus;
   /** True if the file ends with etcd's own SHA-256. */
   readonly hasTrailer: boolean;
   readonly warnings: readonly string[];
@@ -176,7 +179,7 @@ async function replay(
   const { to: file, backup, workDir, binaries, signal, keepFrom } = request;
   const digests = new Map<ChangeRange, string>();
   const warnings: string[] = [];
-  const last: { seen: WriteTimeRange | null } = { seen: null };
+  const last: { seen: WriteTimeRange | null; built?: BuiltStatus } = { seen: null };
   async function* changes(): AsyncGenerator<readonly StoredRevision[]> {
     const onDigest = (range: ChangeRange, digest: string) => digests.set(range, digest);
     for await (const run of backup.runsOfChanges(ranges, { onDigest })) {
@@ -197,6 +200,9 @@ async function replay(
     integrity: request.hasTrailer ? 'known' : 'pages',
     onWarning: (message) => warnings.push(message),
     onProgress: request.onRevision,
+    onBuilt: (status) => {
+      last.built = status;
+    },
   });
   const targetRevision = ranges.at(-1)?.last;
   if (reachedRevision !== targetRevision)

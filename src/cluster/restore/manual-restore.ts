@@ -19,7 +19,6 @@ import { e2dVersion } from '../../base/config/e2d-version.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { isKnownToExist } from '../../base/files/exists.ts';
-import { statusOfBuilt } from './builder/built-status.ts';
 import type { RestoreProgressCallbacks } from './fetch-plan.ts';
 import {
   manualRestorePlanFor,
@@ -163,14 +162,17 @@ export class ManualRestore {
     await this.#staging.requireSpace(await restoreSpaceBytes(requestedSource));
     const to = join(this.#staging.directory, 'fetched');
     const request = { to, workDir: this.#staging.directory, binaries, signal, ...progress };
-    const { source, sha256, ...changes } = await fetchRestoreSource(requestedSource, request);
+    const { source, sha256, built, ...changes } = await fetchRestoreSource(
+      requestedSource,
+      request,
+    );
     const { identity } = this.present;
     const members = recordedMembers(source) ?? (await readMembersOrEmpty(to));
     const currentMembers = await fetchCurrentMembers(members, this.#deps);
     this.#peers = [...this.#peers, ...peersIfMember(currentMembers, { ...this.#deps, identity })];
     await refuseWhileServing(this.#peers, this.#deps);
     const tool = snapshotTool(binaries);
-    const status = await (changes.changesUpTo === null ? tool.status : statusOfBuilt)(to, { signal });
+    const status = built ?? (await tool.status(to, { signal }));
     const revisionBump = (await tool.canBump({ signal })) ? {} : { jumps: 0 };
     const id = source.kind === 'store' ? source.plan.entry.id : basename(source.path);
     await this.#staging.keep(to, sha256);

@@ -16,6 +16,7 @@ import type { BackupReader } from '../backup/listing/backup-reader.ts';
 import type { OpenSnapshots } from '../backup/open-snapshots.ts';
 import { restoreSpaceForEntry } from '../backup/snapshots/disk-space.ts';
 import { type FetchPlanRequest, fetchPlan, type RestoreProgressCallbacks } from './fetch-plan.ts';
+import type { BuiltStatus } from './offline/replay.ts';
 import type { SnapshotStatus } from './offline/snapshot-tool.ts';
 import { collectSurvivingData } from './offline/surviving-data.ts';
 import { unreadableFileError } from './offline/tool-failure.ts';
@@ -51,6 +52,7 @@ interface FetchedSource {
   readonly source: ManualRestoreSource;
   readonly sha256: string;
   readonly changesUpTo: WriteTimeRange | null;
+  readonly built?: BuiltStatus | undefined;
   readonly verifiedRevision: number | null;
   readonly warnings: readonly string[];
 }
@@ -101,6 +103,7 @@ export async function fetchRestoreSource(
       source: { ...source, plan },
       sha256: fetched.sha256,
       changesUpTo: fetched.seen,
+      built: fetched.built,
       verifiedRevision: fetched.verifiedRevision,
       warnings,
     };

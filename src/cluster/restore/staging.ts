@@ -125,11 +125,7 @@ export class RestoreStaging {
   }
 
   /** Adds a content file whose hash has been verified. `source` names its source. */
-  async keep(
-    file: string,
-    sha256: string,
-    source?: ContentSource,
-  ): Promise<void> {
+  async keep(file: string, sha256: string, source?: ContentSource): Promise<void> {
     await rename(file, this.#contentPath(sha256));
     this.#contents.set(sha256, source);
     if (source !== undefined)

@@ -56,7 +56,8 @@ export async function buildDatabase(replay: Replay): Promise<void> {
     root.add(Buffer.from('key'), bucketValue(records.finish()), true);
     return root.finish();
   });
-  await rewriteDatabase({ file, directory, index, added, compactTo, signal });
+  const keys = await rewriteDatabase({ file, directory, index, added, compactTo, signal });
+  replay.onBuilt?.({ revision: feed.revision, keys, sizeBytes: (await stat(file)).size });
 }
 
 interface BatchTarget {

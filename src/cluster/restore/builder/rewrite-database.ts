@@ -30,9 +30,9 @@ export interface Rewrite {
 
 /**
  * Writes a compacted and defragmented copy of a database, without its alarms. Buckets that e2d does
- * not know are copied unchanged. Rejects with `InvalidDatabase`.
+ * not know are copied unchanged. Returns the number of records. Rejects with `InvalidDatabase`.
  */
-export async function rewriteDatabase(request: Rewrite): Promise<void> {
+export async function rewriteDatabase(request: Rewrite): Promise<number> {
   const { file, directory, added, bumpTo, signal } = request;
   const compactTo = Math.max(request.compactTo, await readCompactionMark(file));
   const puts = new Map<string, readonly BoltEntry[]>([
@@ -40,12 +40,15 @@ export async function rewriteDatabase(request: Rewrite): Promise<void> {
     ['meta', compactTo > 0 ? compactionEntries(compactTo, bumpTo) : []],
   ]);
   const result = join(directory, 'rewritten');
+  let records = 0;
   await BoltSource.read(file, signal, (source) =>
     BoltWriter.write(result, source.pageSize, async (writer) => {
-      const write = (name: string, bucket: Buffer) => {
-        if (name === 'key') return writeRecords(source, writer, { ...request, compactTo });
-        if (name === 'alarm') return bucketValue(new TreeWriter(writer).finish());
-        return source.copy(bucket, writer, puts.get(name));
+      const write = async (name: string, bucket: Buffer) => {
+        if (name !== 'key' && name !== 'alarm') return source.copy(bucket, writer, puts.get(name));
+        const tree = new TreeWriter(writer);
+        if (name === 'key')
+          records = await addRecords(source, { writer, tree }, { ...request, compactTo });
+        return bucketValue(tree.finish());
       };
       const root = new TreeWriter(writer);
       for (const [name, bucket] of source.buckets)
@@ -56,28 +59,31 @@ export async function rewriteDatabase(request: Rewrite): Promise<void> {
   // ext4 writes a file to disk at once if its rename replaces another.
   await rm(file);
   await rename(result, file);
+  return records;
 }
 
 /**
  * All records of the compacted revision itself stay, because a watch may start there. etcd's own
  * compaction can lose a key that this revision deleted and put again (etcd issue 22376).
  */
-async function writeRecords(
+async function addRecords(
   source: BoltSource,
-  writer: BoltWriter,
+  { writer, tree }: { readonly writer: BoltWriter; readonly tree: TreeWriter },
   { index, added, compactTo, bumpTo, signal }: Rewrite,
-): Promise<Buffer> {
-  const tree = new TreeWriter(writer);
-  let record = 0;
+): Promise<number> {
+  let [record, kept] = [0, 0];
   const copyIfNeeded = ({ view, keyStart, valueStart, valueEnd }: ScannedEntry) => {
     const revision = view.getUint32(keyStart) * 2 ** 32 + view.getUint32(keyStart + 4);
-    if (revision >= compactTo || index.isLiveAt(record, compactTo))
+    if (revision >= compactTo || index.isLiveAt(record, compactTo)) {
+      kept += 1;
       tree.add(bytesIn(view, keyStart, valueStart), bytesIn(view, valueStart, valueEnd));
+    }
     record += 1;
   };
   const copyFrom = (from: BoltSource) => from.visit(from.bucket('key'), copyIfNeeded, writer);
   await copyFrom(source);
   if (added !== undefined) await BoltSource.read(added.file, signal, copyFrom);
-  if (bumpTo !== undefined) tree.add(recordName(bumpTo), Buffer.alloc(0));
-  return bucketValue(tree.finish());
+  if (bumpTo === undefined) return kept;
+  tree.add(recordName(bumpTo), Buffer.alloc(0));
+  return kept + 1;
 }

@@ -5,7 +5,9 @@ import { probeDiskSpace } from '../../../base/preflight/disk-space.ts';
 import { requireDiskSpace } from '../../backup/snapshots/disk-space.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import type { ReplayedLeases } from './replayed-leases.ts';
-import type { RestoreRequest } from './snapshot-tool.ts';
+import type { RestoreRequest, SnapshotStatus } from './snapshot-tool.ts';
+
+export type BuiltStatus = Omit<SnapshotStatus, 'hash'>;
 
 export interface ReplayRequest {
   /**
@@ -25,6 +27,8 @@ export interface ReplayRequest {
   readonly binaries: () => Promise<EtcdBinaries>;
   readonly signal: AbortSignal;
   readonly onProgress?: (revision: number) => void;
+  /** Describes each file that the builder has written, which saves a pass of `etcdutl`. */
+  readonly onBuilt?: (status: BuiltStatus) => void;
   /** Called at most once, after a successful replay, if the TTL of any lease is unknown. */
   readonly onWarning?: (message: string) => void;
   /**
