@@ -3,7 +3,7 @@ import { runInNewContext } from 'node:vm';
 
 /** Small streams leave too little garbage to matter. */
 const firstCollectionBytes = 64 * 2 ** 20;
-const bytesBetweenCollections = 2 * 2 ** 20;
+const bytesBetweenCollections = 6 * 2 ** 20;
 
 let bytesLeft = firstCollectionBytes;
 let collect: NodeJS.GCFunction | undefined;

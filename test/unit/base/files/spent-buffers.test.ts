@@ -9,7 +9,7 @@ test('a large stream causes collections of the young objects', async () => {
   );
   observer.observe({ type: 'gc' });
   onTestFinished(() => observer.disconnect());
-  for (let mebibytes = 0; mebibytes < 104; mebibytes += 1) noteSpentBuffer(2 ** 20);
+  for (let mebibytes = 0; mebibytes < 184; mebibytes += 1) noteSpentBuffer(2 ** 20);
   const young = () => kinds.filter((kind) => kind === constants.NODE_PERFORMANCE_GC_MINOR).length;
   await expect.poll(young, { timeout: 10_000 }).toBeGreaterThanOrEqual(20);
 });
