@@ -66,8 +66,8 @@ async function expectSameEtcd(version: string, setupAt: (site: Site) => Setup) {
   return { plan, text };
 }
 
-/** `E2D_TEST_SETUPS=200` tries more than the sample. */
-const count = Number(process.env['E2D_TEST_SETUPS'] ?? 10);
+/** `TEST_SETUPS=200` tries more than the sample. */
+const count = Number(process.env['TEST_SETUPS'] ?? 10);
 const seeds = Array.from({ length: count }, (_, seed) => ({
   seed,
   version: etcdVersions[seed % etcdVersions.length] ?? '',
