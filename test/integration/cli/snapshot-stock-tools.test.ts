@@ -133,21 +133,24 @@ describe('restoring with only the bucket, the key and standard tools', () => {
   test.each([
     ['gzip', 'base64'],
     ['none', 'hex'],
-  ] as const)('several encrypted chunks with compression %s and a %s key, using the script', async (compression, encoding) => {
-    const workDir = mkdtempSync(join(directory, 'work-'));
-    const content = Buffer.concat([databaseOf(400), randomBytes(2 ** 21)]);
-    const { stored } = await packed(content, { compression, key: keyOf(9) });
-    await writeFile(join(workDir, 'etcd.backup.gz'), stored);
-    await writeFile(join(workDir, 'decrypt.mjs'), await findCodeBlock('// decrypt.mjs'));
-    const decryptWith = async (fill: number) => {
-      await writeFile(join(workDir, 'key'), `${keyOf(fill).bytes.toString(encoding)}\n`);
-      shell(`'${process.execPath}' decrypt.mjs key etcd.backup.gz etcd.db`, workDir);
-    };
-    await expect(decryptWith(1)).rejects.toThrow('the key or the data is wrong');
-    expect(await readdir(workDir)).not.toContain('etcd.db');
-    await decryptWith(9);
-    expect((await readFile(join(workDir, 'etcd.db'))).equals(content)).toBe(true);
-  });
+  ] as const)(
+    'several encrypted chunks with compression %s and a %s key, using the script',
+    async (compression, encoding) => {
+      const workDir = mkdtempSync(join(directory, 'work-'));
+      const content = Buffer.concat([databaseOf(400), randomBytes(2 ** 21)]);
+      const { stored } = await packed(content, { compression, key: keyOf(9) });
+      await writeFile(join(workDir, 'etcd.backup.gz'), stored);
+      await writeFile(join(workDir, 'decrypt.mjs'), await findCodeBlock('// decrypt.mjs'));
+      const decryptWith = async (fill: number) => {
+        await writeFile(join(workDir, 'key'), `${keyOf(fill).bytes.toString(encoding)}\n`);
+        shell(`'${process.execPath}' decrypt.mjs key etcd.backup.gz etcd.db`, workDir);
+      };
+      await expect(decryptWith(1)).rejects.toThrow('the key or the data is wrong');
+      expect(await readdir(workDir)).not.toContain('etcd.db');
+      await decryptWith(9);
+      expect((await readFile(join(workDir, 'etcd.db'))).equals(content)).toBe(true);
+    },
+  );
 
   test('a snapshot from the first e2d, which has no trailing hash', async () => {
     const workDir = join(directory, 'first-e2d');
