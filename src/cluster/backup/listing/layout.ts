@@ -44,10 +44,16 @@ export function isRestoreTestFile(name: string): boolean {
   return RESTORE_TEST_FILE.test(name);
 }
 
-/** The content of `e2d.begun.json`. */
-export const uploadMarkerSchema = z.object({
-  lineage: z.string().min(1),
-  begunAt: z.iso.datetime(),
-});
+/** The content of `e2d.begun.json`. Releases up to 0.5.0 read only the first form. */
+export const uploadMarkerSchema = z.union([
+  z.object({ lineage: z.string().min(1), begunAt: z.iso.datetime() }),
+  z
+    .object({
+      version: z.literal(2),
+      restoredLineage: z.string().min(1),
+      begunAt: z.iso.datetime(),
+    })
+    .transform(({ restoredLineage, begunAt }) => ({ lineage: restoredLineage, begunAt })),
+]);
 
 export type UploadMarker = Readonly<z.infer<typeof uploadMarkerSchema>>;

@@ -25,13 +25,7 @@ import { ByteCounter } from '../formats/byte-counter.ts';
 import type { PackSummary } from '../formats/pack-snapshot.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import { renderBackupMeta } from '../listing/backup-meta.ts';
-import {
-  dataKey,
-  metaKey,
-  recordKey,
-  type UploadMarker,
-  uploadMarkerKey,
-} from '../listing/layout.ts';
+import { dataKey, metaKey, recordKey, uploadMarkerKey } from '../listing/layout.ts';
 import { readPacked } from './read-packed.ts';
 import { type ScanOptions, SnapshotScan } from './snapshot-scan.ts';
 import { type OnProgress, type SnapshotSource, withProgress } from './snapshot-source.ts';
@@ -157,8 +151,7 @@ async function uploadAll(
 ): Promise<SnapshotRecord> {
   const { options, bounds } = context;
   const { id, takenAtMs, members, status } = facts;
-  const { lineage } = options.describe;
-  const uploadMarker: UploadMarker = { lineage, begunAt: utcSeconds(takenAtMs) };
+  const uploadMarker = { ...markedLineage(options), begunAt: utcSeconds(takenAtMs) };
   await upload.create(uploadMarkerKey(id), jsonBody(uploadMarker), bounds);
   const { packed, revisionAtMost } = await uploadData(upload, id, context);
   const position = { ...status, raftIndex: status.raftAppliedIndex };
@@ -181,6 +174,18 @@ async function uploadAll(
   });
   await upload.create(metaKey(id), textBody(meta), bounds);
   return record;
+}
+
+/**
+ * S1: 0.5.0 cannot read the parent in a record of version 2, so it could restore that parent and
+ * ignore this lineage. It asks instead if it cannot tell a snapshot's lineage. It does need the
+ * lineage of a snapshot that follows a readable one, to refuse `ID@latest`.
+ */
+function markedLineage({ describe, compression, key, past }: SaveSnapshotOptions) {
+  const { lineage, parent } = describe;
+  const isVersion2 = key !== null && compression !== 'none';
+  const isHidden = isVersion2 && parent !== null && past.newest?.record.version !== 1;
+  return isHidden ? { version: 2, restoredLineage: lineage } : { lineage };
 }
 
 async function uploadData(

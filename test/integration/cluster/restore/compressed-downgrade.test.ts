@@ -1,15 +1,24 @@
 import { randomBytes } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
+import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { aliveRecordKey } from '../../../../machines/backup/graph/alive-records.ts';
 import { readKeysAt } from '../../../../src/adapters/etcd/data-dir/database-keys.ts';
+import { saveSnapshot } from '../../../../src/cluster/backup/snapshots/save-snapshot.ts';
 import { BackupProcess } from '../../../support/backup-process.ts';
 import { TestCluster } from '../../../support/cluster.ts';
+import { MemoryStore } from '../../../support/memory-store.ts';
 import { buildRelease, hasCommit } from '../../../support/other-e2d.ts';
 import { fileTestStore } from '../../../support/shelf.ts';
+import { smallSnapshotLike } from '../../../support/small-snapshot.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { type TestNode, testedE2d } from '../../../support/test-node.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
+import { keyOf } from '../../../unit/cluster/backup/formats/samples.ts';
+import {
+  buildRecord,
+  type RecordOverrides,
+} from '../../../unit/cluster/backup/listing/build-entries.ts';
 import { deadlineMs, runProgram } from '../../compatibility/clients.ts';
 
 type Program = TestNode['program'];
@@ -56,8 +65,47 @@ function prepare() {
 
 describe.skipIf(!hasCommit(commit))('0.5.0 and a compressed, encrypted snapshot', () => {
   let released: Program;
+  let source: string;
   beforeAll(async () => {
-    released = await buildRelease(commit, temporaryDirectory('released'));
+    source = temporaryDirectory('released');
+    released = await buildRelease(commit, source);
+    copyFileSync(
+      new URL('../../../../tsconfig.json', import.meta.url),
+      join(source, 'tsconfig.json'),
+    );
+  });
+
+  test.each([
+    { who: 'new machines', lineages: [], hasCopy: false },
+    { who: 'new machines alongside a copy', lineages: [], hasCopy: true },
+    { who: "the parent's machines", lineages: ['oak'], hasCopy: false },
+    { who: 'its own machines', lineages: ['elm', 'oak'], hasCopy: false },
+  ])('S1: its parent is not restored automatically on $who', async ({ lineages, hasCopy }) => {
+    const load = (name: string) => import(join(source, `src/cluster/backup/listing/${name}.ts`));
+    const { Catalogue } = await load('read-catalogue');
+    const { candidatesIn, toStoreReading } = await load('read-store');
+    const [objects, key] = [new MemoryStore(), keyOf(1)];
+    const store = objects.open();
+    const save = (compression: 'gzip' | 'none', record: RecordOverrides) =>
+      saveSnapshot({ ...smallSnapshotLike(buildRecord(record)), store, key, compression });
+    const nodes = { gossipLabel: 'prod', peerUrls: [], names: [] };
+    const read = async () => {
+      const listing = await new Catalogue(store).list({ signal: new AbortController().signal });
+      const requester = { lineages, nodes, etcdVersion: '3.6.14' };
+      return toStoreReading(listing, candidatesIn(listing, { keys: [key] }, requester));
+    };
+    const { id: snapshotId, lineage, revision } = await save('none', { gossipLabel: 'prod' });
+    const restored = { parent: { lineage, snapshotId, revision }, revision: 10 ** 9 };
+    if (hasCopy) {
+      await save('none', { ...restored, lineage: 'copy', gossipLabel: 'test' });
+      objects.put(aliveRecordKey({ lineage, other: 'copy', number: 1 }), '');
+    }
+    expect(await read()).toMatchObject({ fact: 'snapshot', origin: { lineage } });
+    await save('gzip', { ...restored, lineage: 'elm', gossipLabel: 'prod' });
+    expect(await read()).toMatchObject({
+      fact: 'inDoubt',
+      sentence: expect.stringMatching(unsupported),
+    });
   });
 
   test('S1: a node neither passes over it nor prunes it, and keeps backing up', async () => {
@@ -95,6 +143,14 @@ describe.skipIf(!hasCommit(commit))('0.5.0 and a compressed, encrypted snapshot'
     expect(version).toBe(2);
     await node.killE2d();
     await expect(latest(released)).rejects.toThrow(unsupported);
+    const empty = new TestCluster({ size: 1 });
+    onTestFinished(() => empty.destroy());
+    empty.node(0).program = released;
+    empty.node(0).start(...flags);
+    await until('a node without data refuses the older snapshot', async () =>
+      /may be newer than .* has version 2/.test(JSON.stringify(await empty.node(0).report())),
+    );
+    await empty.node(0).killE2d();
     const files = [...(await shelf.fingerprints())].filter(([key]) => key.includes(id));
 
     await start(released, 'downgraded');
