@@ -74,8 +74,8 @@ export const builderGuards: readonly Guard[] = [
     guard: 'if only the snapshot has a digest, the built database is compared with it too',
     prevents: 'Keys that the builder has lost go unnoticed.',
     file: 'src/cluster/restore/fetch-plan.ts',
-    find: 'built.first <= fileRevision',
-    without: 'built.first < 0',
+    find: '!== carried.at(revision)',
+    without: '=== null',
     caughtBy: {
       file: 'test/unit/cluster/restore/fetch-plan.test.ts',
       test: 'a replay must not change the keys of the snapshot',

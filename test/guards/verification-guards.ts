@@ -23,8 +23,8 @@ export const verificationGuards: readonly Guard[] = [
     guard: 'a snapshot is compared with its digest',
     prevents: 'A restore returns data that etcd never held.',
     file: 'src/cluster/restore/fetch-plan.ts',
-    find: 'if (afterReplay === null) await check?.compare(scan);',
-    without: '',
+    find: 'await check?.compare(scan)',
+    without: 'await scan(fileRevision)',
     caughtBy: inFetchPlan('a wrong snapshot is not given up'),
   },
   {

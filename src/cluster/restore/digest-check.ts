@@ -6,13 +6,15 @@ import type { KeyDigests } from '../backup/digests/key-digests.ts';
 import { findDigestOfChanges, type StoredDigest } from '../backup/digests/plan-digests.ts';
 import type { BackupReader } from '../backup/listing/backup-reader.ts';
 
+type Digests = Pick<KeyDigests, 'first' | 'at'>;
+
 /** Computes the digests of the database that was built, from a revision on if it still has it. */
-type Scan = (from: number) => Promise<Pick<KeyDigests, 'first' | 'at'>>;
+type Scan<Result = Digests> = (from: number) => Promise<Result>;
 
 /** Has the newest digest of a plan. */
 export interface DigestCheck extends StoredDigest {
   /** Throws `DigestError` on a mismatch. Only then does it scan a second time. */
-  compare(scan: Scan): Promise<void>;
+  compare<Result extends Digests>(scan: Scan<Result>): Promise<Result>;
 }
 
 interface Subject {
@@ -42,7 +44,8 @@ export async function digestCheckFor(
   return {
     ...expected,
     async compare(scan) {
-      if ((await scan(revision)).at(revision) === digest) return;
+      const scanned = await scan(revision);
+      if (scanned.at(revision) === digest) return scanned;
       throw await mismatchError(revision, { plan, snapshotRevision, newestUpTo }, scan);
     },
   };

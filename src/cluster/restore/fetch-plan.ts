@@ -12,6 +12,7 @@ import { corruptError } from '../../base/errors/format-errors.ts';
 import { SnapshotTooNewError } from '../backup/change-log/follow-plan.ts';
 import { DamagedSegmentError } from '../backup/change-log/segments/change-log-errors.ts';
 import { DigestError } from '../backup/digests/digest-error.ts';
+import { KeyChanges, type KeyDigests } from '../backup/digests/key-digests.ts';
 import { digestsOfFile } from '../backup/digests/scan-database.ts';
 import { UnencryptedBackupError } from '../backup/formats/unencrypted-errors.ts';
 import type { UnpackedSnapshot } from '../backup/formats/unpack-snapshot.ts';
@@ -101,7 +102,7 @@ export async function fetchPlan(
     return traced('verification', scanning).catch(throwAsDamage);
   };
   const afterReplay = check?.revision === fileRevision ? null : check;
-  if (afterReplay === null) await check?.compare(scan);
+  const carried = afterReplay === null ? await check?.compare(scan) : undefined;
   if (ranges.length === 0 || revision === null || fileRevision >= revision)
     return { ...snapshotOnly, ...verified };
   const onRevision = (reached: number) =>
@@ -113,14 +114,14 @@ export async function fetchPlan(
     refuseNewerSnapshot(entry, found);
     return found;
   };
-  const replayRequest = { ...request, binaries, hasTrailer, onRevision, keepFrom };
+  const replayRequest = { ...request, binaries, hasTrailer, onRevision, keepFrom, carried };
   const replaying = replay(ranges, replayRequest, steps);
   const { digest, ...replayed } = await traced('replay', replaying);
   await afterReplay?.compare(scan);
-  if (check?.revision === fileRevision) {
-    // S35: the file was rewritten since the comparison. A long replay compacts that revision.
-    const built = await scan(fileRevision);
-    if (built.first <= fileRevision) await check.compare(async () => built);
+  // S35: only the snapshot has a stored digest, and the file was rewritten since that comparison.
+  if (carried && (await scan(revision)).at(revision) !== carried.at(revision)) {
+    const what = `its keys at revision ${revision} do not match the snapshot and its changes`;
+    throw new DigestError({ plan, what, lastGoodRevision: fileRevision });
   }
   const sha256 = createHash('sha256')
     .update(`${contentSha256} ${revision} ${digest}`)
@@ -172,6 +173,8 @@ async function replay(
     readonly hasTrailer: boolean;
     /** The revision that must stay readable. */
     readonly keepFrom: number;
+    /** The digests of the snapshot, which follow the changes. */
+    readonly carried: KeyDigests | undefined;
     readonly onRevision: (revision: number) => void;
   },
   steps: typeof databaseSteps,
@@ -184,6 +187,7 @@ async function replay(
     const onDigest = (range: ChangeRange, digest: string) => digests.set(range, digest);
     for await (const run of backup.runsOfChanges(ranges, { onDigest })) {
       last.seen = run.at(-1)?.seen ?? last.seen;
+      if (request.carried) carry(request.carried, run);
       yield run;
     }
   }
@@ -210,4 +214,11 @@ async function replay(
       `S26: the replay ended at revision ${reachedRevision}, not at ${targetRevision}.`,
     );
   return { ...last, warnings, digest: [...digests.values()].join(' ') };
+}
+
+function carry(digests: KeyDigests, run: readonly StoredRevision[]): void {
+  const changes = new KeyChanges();
+  for (const { revision, events } of run) for (const event of events) changes.add(revision, event);
+  digests.apply(changes);
+  digests.forgetBefore(digests.revision);
 }

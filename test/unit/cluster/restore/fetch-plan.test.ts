@@ -5,12 +5,19 @@ import type { RestoreRequest } from '../../../../machines/backup/planner/types.t
 import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import type { EtcdBinaries } from '../../../../src/adapters/etcd/binaries/etcd-binaries.ts';
+import { readDatabaseEnd } from '../../../../src/adapters/etcd/data-dir/database-end.ts';
 import { runWithPlan } from '../../../../src/cluster/backup/change-log/follow-plan.ts';
+import { RunningHash } from '../../../../src/cluster/backup/change-log/segments/running-hash.ts';
+import type { KeyChanges } from '../../../../src/cluster/backup/digests/key-digests.ts';
+import { digestsOfFile } from '../../../../src/cluster/backup/digests/scan-database.ts';
 import type { OpenSnapshots } from '../../../../src/cluster/backup/open-snapshots.ts';
 import { fetchPlan } from '../../../../src/cluster/restore/fetch-plan.ts';
 import type { ReplayRequest } from '../../../../src/cluster/restore/offline/replay.ts';
+import { replayChanges } from '../../../../src/cluster/restore/offline/replay-changes.ts';
 import { BackupFixture, second } from '../../../support/built-backup.ts';
+import { writeBuckets } from '../../../support/edit-database.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+import { storeRevisions } from '../backup/change-log/segments/samples.ts';
 
 // A model of the file. Its digest is its revision, and a replay compacts all that it may.
 const file = {
@@ -40,7 +47,15 @@ const steps = {
     file.scans += 1;
     const first = Math.max(from, file.first);
     if (file.id === file.wrongId) return { first, at: () => digestOf(0) };
-    return { first, at: (at: number) => (at < first || at > file.revision ? null : digestOf(at)) };
+    let last = file.revision;
+    return {
+      first,
+      at: (at: number) => (at < first || at > last ? null : digestOf(at)),
+      apply(changes: KeyChanges) {
+        last = Math.max(last, changes.lastRevision);
+      },
+      forgetBefore() {},
+    };
   },
 } as unknown as Parameters<typeof fetchPlan>[2];
 
@@ -78,7 +93,11 @@ function addVerifiedRecord(record: SnapshotRecord, body: string): string {
 }
 
 /** Restores as a node does by itself, and returns the verified revision. */
-async function restore(request: RestoreRequest = { kind: 'latest' }, skipsVerification = false) {
+async function restore(
+  request: RestoreRequest = { kind: 'latest' },
+  skipsVerification = false,
+  using = steps,
+) {
   const [backup, workDir] = [await store.reader(), temporaryDirectory()];
   const seeker = { lineages: [], etcdVersion: '3.6.14', mayFallBack: true };
   const fetched = await runWithPlan(backup, { request, seeker }, (plan) =>
@@ -90,7 +109,7 @@ async function restore(request: RestoreRequest = { kind: 'latest' }, skipsVerifi
         snapshots: store.view as unknown as OpenSnapshots,
         binaries: async () => ({ version: seeker.etcdVersion }) as EtcdBinaries,
       },
-      steps,
+      using,
     ),
   );
   return fetched.verifiedRevision;
@@ -123,7 +142,34 @@ test.each([pending, undefined])('S35: an end without digests is compared earlier
 test('S35: a replay must not change the keys of the snapshot', async () => {
   file.losesKeys = true;
   await log(snapshotAt(10), undefined);
-  expect(await restore().catch((error) => error.code)).toBe(code);
+  for (const compacts of [false, true]) {
+    Object.assign(file, { compacts, wrongId: '' });
+    expect(await restore().catch((error) => error.code)).toBe(code);
+  }
+});
+
+test("S35: the snapshot's digest follows the changes through the real builder", async () => {
+  const { id: snapshotId, lineage } = snapshotAt(1, { first: 1, digests: 'A'.repeat(16) });
+  const from = { snapshotId, lineage, revision: 1 };
+  const hash = RunningHash.from(from, null);
+  const keyAt = (revision: number) => Buffer.from(`key-${revision}`);
+  for (const revision of [2, 3, 4, 5]) {
+    const [key, seen] = [keyAt(revision), { fromMs: second(30), toMs: second(30) }];
+    const put = { kind: 'put', key, value: key, version: 1, createRevision: revision } as const;
+    const events = revision === 4 ? [put, { kind: 'delete', key: keyAt(2) } as const] : [put];
+    await storeRevisions(store.objects, [{ revision, seen, leases: [], events }], {
+      from,
+      key: null,
+      hash,
+    });
+  }
+  const real = {
+    ...{ readDatabaseEnd, digestsOfFile },
+    replayChanges: (request: ReplayRequest) => replayChanges({ ...request, batchBytes: 1 }),
+    fetchSnapshot: (_: E2dEntry, __: OpenSnapshots, { to }: { to: string }) =>
+      writeBuckets(to, { alarm: {}, key: {}, lease: {}, meta: {} }).then(() => ({})),
+  } as typeof steps;
+  expect(await restore({ kind: 'revision', revision: 5 }, false, real)).toBe(1);
 });
 
 test('a replay still compacts if only the snapshot has a digest', async () => {
