@@ -7,7 +7,10 @@ export type NodeView = Pick<ClusterView, 'settings' | 'identity' | 'peers'>;
 /** After this many changes, a new full snapshot saves a restore the time to replay them. */
 const maxChanges = 1_000_000;
 
-/** The same limit in bytes. Twice the snapshot's size applies instead if that is larger. */
+/**
+ * The same limit in bytes. Twice the snapshot's size applies instead if that is larger. Both are
+ * stored sizes, because the change log is compressed too.
+ */
 const maxBytes = 1024 ** 3;
 
 const nearExpiryRatio = 23 / 24;

@@ -49,6 +49,8 @@ export interface StoredSource {
   readonly ordinal: number;
   readonly ageMs: number;
   readonly storedBytes: number;
+  /** The size of its database, which can be compared with a survivor's. */
+  readonly contentBytes?: number;
   /** The result of the latest restore test. */
   readonly proof: 'proven' | 'inconclusive' | 'failed' | 'none';
   /** Why it cannot be restored on this node, or null if it can. */

@@ -169,13 +169,13 @@ function rowOf(ranked: RankedSource, all: RankedSources): readonly string[] {
           ];
     return [sourceName(source), ...facts, 'now', '-', describeLoss(ranked, all)];
   }
-  const { raftTerm, raftIndex, ageMs, storedBytes, proof } = source.snapshot;
+  const { raftTerm, raftIndex, ageMs, storedBytes, contentBytes, proof } = source.snapshot;
   return [
     sourceName(source),
     String(raftTerm ?? '?'),
     String(raftIndex ?? '?'),
     String(revision ?? '?'),
-    formatSize(storedBytes),
+    formatSize(contentBytes ?? storedBytes),
     formatAge(ageMs),
     { ...testOutcomeNames, none: 'never' }[proof],
     describeLoss(ranked, all),

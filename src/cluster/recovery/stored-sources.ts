@@ -260,6 +260,7 @@ export function sourcesOf(
     id: entry.id,
     ageMs: Math.max(0, nowMs - Date.parse(entry.takenAt)),
     storedBytes: entry.storedBytes,
+    ...(isE2dEntry(entry) && { contentBytes: entry.record.content.sizeBytes }),
     // An operator may choose a snapshot of another lineage. The output shows its lineage.
     obstacle: isInLineage(stored, entry) ? (passedOver.get(entry.id) ?? null) : null,
     neededEtcd: neededEtcdOf(entry, etcdVersion),

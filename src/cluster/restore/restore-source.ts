@@ -10,6 +10,7 @@ import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts
 import { readDatabaseEnd } from '../../adapters/etcd/data-dir/database-end.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
 import { type Query, runWithPlan } from '../backup/change-log/follow-plan.ts';
+import { peekDatabaseBytes } from '../backup/formats/peek-size.ts';
 import type { SnapshotKey } from '../backup/formats/snapshot-key.ts';
 import { unpackSnapshot } from '../backup/formats/unpack-snapshot.ts';
 import type { BackupReader } from '../backup/listing/backup-reader.ts';
@@ -62,12 +63,13 @@ export async function restoreSpaceBytes(source: ManualRestoreSource): Promise<nu
   if (source.kind === 'store') {
     return restoreSpaceForEntry(source.plan.entry, { withChanges: source.plan.ranges.length > 0 });
   }
-  const { size } = await stat(source.isMember ? databaseOf(source.path) : source.path).catch(
-    (cause) => {
-      throw unreadableFileError(source.path, textOf(cause), cause);
-    },
-  );
-  return 2 * size;
+  const path = source.isMember ? databaseOf(source.path) : source.path;
+  const found = await stat(path).catch((cause) => {
+    throw unreadableFileError(source.path, textOf(cause), cause);
+  });
+  // A pipe can be read only once.
+  const databaseBytes = found.isFile() ? await peekDatabaseBytes(path, source.keys) : null;
+  return 2 * Math.max(found.size, databaseBytes ?? 0);
 }
 
 /** Writes the database of a source to a file, and checks it. */

@@ -1,4 +1,5 @@
 import type { FileHandle } from 'node:fs/promises';
+import { largest } from '../../../../machines/plain-data.ts';
 
 /** etcd keeps its database in a bbolt file, which begins with two meta pages. */
 const pageHeaderBytes = 16;
@@ -27,10 +28,18 @@ export function hasBoltHeader(start: Uint8Array): boolean {
  * page. Returns null if there is no valid meta page.
  */
 export async function expectedDatabaseBytes(file: FileHandle): Promise<number | null> {
-  const first = await readPageStart(file, 0);
-  if (!hasBoltHeader(first)) return null;
-  const pageSize = first.readUInt32LE(pageHeaderBytes + 8);
-  const metas = [first, await readPageStart(file, pageSize)].map(readMeta);
+  const { buffer, bytesRead } = await file.read(Buffer.alloc(metaPagesBytes), 0, metaPagesBytes, 0);
+  return databaseBytesOf(buffer.subarray(0, bytesRead));
+}
+
+/** The number of bytes at the start of a file that `databaseBytesOf` needs. */
+export const metaPagesBytes = largest(pageSizes) + pageHeaderBytes + metaBytes;
+
+/** Like `expectedDatabaseBytes`, for a file that begins with these bytes. */
+export function databaseBytesOf(start: Buffer): number | null {
+  if (!hasBoltHeader(start)) return null;
+  const pageSize = start.readUInt32LE(pageHeaderBytes + 8);
+  const metas = [start, start.subarray(pageSize)].map(readMeta);
   const validMetas = metas.filter((meta) => meta !== null);
   const latest = validMetas.sort((a, b) => (a.transaction < b.transaction ? 1 : -1))[0];
   return latest === undefined ? null : Number(latest.pages) * pageSize;
@@ -47,12 +56,6 @@ function readMeta(start: Buffer): Meta | null {
   const meta = start.subarray(pageHeaderBytes);
   if (meta.readBigUInt64LE(56) !== fnv1a(meta.subarray(0, 56))) return null;
   return { pages: meta.readBigUInt64LE(40), transaction: meta.readBigUInt64LE(48) };
-}
-
-async function readPageStart(file: FileHandle, position: number): Promise<Buffer> {
-  const start = Buffer.alloc(pageHeaderBytes + metaBytes);
-  const { bytesRead } = await file.read(start, 0, start.length, position);
-  return start.subarray(0, bytesRead);
 }
 
 function fnv1a(bytes: Uint8Array): bigint {

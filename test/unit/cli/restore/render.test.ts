@@ -203,8 +203,8 @@ Recommended: data of m1 (this node). No other usable source is more complete.
 SOURCE                                    TERM  INDEX  REVISION  SIZE      AGE  TESTED  WOULD LOSE
 data of m1 (this node)                    4     5100   4711      25.0 MiB  now  -       no known writes
 data of m2                                4     5100   4700      25.0 MiB  now  -       revisions 4701 to 4711 (11 in total)
-2026-11-21T07:00:00Z-000000004650-a1b2c3  3     5000   4650      7 B       3h   passed  revisions 4651 to 4711 (61 in total)
-other                                     3     5000   4650      7 B       3h   never   possibly ALL current data (this snapshot is from lineage l-9)
+2026-11-21T07:00:00Z-000000004650-a1b2c3  3     5000   4650      25.0 MiB  3h   passed  revisions 4651 to 4711 (61 in total)
+other                                     3     5000   4650      25.0 MiB  3h   never   possibly ALL current data (this snapshot is from lineage l-9)
 and 4 more snapshots in the backup store
 
 Warning: m3 may still be serving clients behind a network partition.
