@@ -224,7 +224,13 @@ test('only an unknown storage version needs etcd for a replay and an export', as
   const { replay, serve, snapshot, file, directory } = await liveHistory('builder', {
     before: putOne,
   });
-  const locate = vi.fn(async () => binaries);
+  const setVersion = (database: string, version: string) => {
+    const meta = [{ key: Buffer.from('storageVersion'), value: Buffer.from(version) }];
+    return editDatabase(database, { puts: { meta } });
+  };
+  // Only e2d may see the edited version, because etcd 3.6 and later refuse it.
+  const resetVersion = () => setVersion(file, binaries.version.replace(/\d+$/, '0'));
+  const locate = vi.fn(() => resetVersion().then(() => binaries));
   const request = {
     file,
     workDir: directory,
@@ -235,12 +241,12 @@ test('only an unknown storage version needs etcd for a replay and an export', as
     [newestStorageVersion, 0],
     ['9.0.0', 2],
   ] as const) {
-    // etcd 3.5 ignores this entry.
-    const meta = [{ key: Buffer.from('storageVersion'), value: Buffer.from(version) }];
-    await editDatabase(snapshot, { puts: { meta } });
+    await setVersion(snapshot, version);
     expect(await replay([putAt(3)], { binaries: locate, integrity: 'pages' })).toBe(3);
+    await setVersion(file, version);
     await prepareExport({ ...request, bumpTo: 1_000 });
     expect(locate).toHaveBeenCalledTimes(uses);
+    await resetVersion();
     expect(await serve(async (etcd) => [etcd.revision, await etcd.countKeys()])).toEqual([
       1_000, 2,
     ]);
