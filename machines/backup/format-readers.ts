@@ -9,8 +9,8 @@ export type ReadingNode = Pick<Peer, 'liveness' | 'peerUrl' | 'clientUrl'> & {
 };
 
 /**
- * Tells whether every node is known to read snapshots of version 2. A member's node counts while it
- * is down, unless another node has taken its address. A node that has yet to join counts too.
+ * S1, S4: tells whether every node is known to read snapshots of version 2. A member's node counts
+ * while it is down, unless another node has taken its address. So does a node that has yet to join.
  */
 export function allReadVersion2(
   nodes: readonly ReadingNode[],

@@ -12,6 +12,7 @@ import { etcdGuards } from './etcd-guards.ts';
 import { etcdRunGuards } from './etcd-run-guards.ts';
 import { exportGuards } from './export-guards.ts';
 import { forkGuards } from './fork-guards.ts';
+import { formatGuards } from './format-guards.ts';
 import { gateGuards } from './gate-guards.ts';
 import type { Guard } from './guard.ts';
 import { hashingGuards } from './hashing-guards.ts';
@@ -83,6 +84,7 @@ export const guards: readonly Guard[] = [
   ...copyGuards,
   ...undoneRestoreGuards,
   ...encryptionGuards,
+  ...formatGuards,
 ];
 
 /** Rules that no code enforces yet, and why. */

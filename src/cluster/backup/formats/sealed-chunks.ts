@@ -107,7 +107,7 @@ function streamKeyOf(key: SnapshotKey, header: Buffer): Buffer {
   return Buffer.from(hkdfSync('sha256', key.bytes, salt, info, 32));
 }
 
-/** The index reveals reordered chunks, and the flag reveals a missing end. */
+/** S34: the index reveals reordered chunks, and the flag reveals a missing end. */
 function nonceOf(index: number, lastFlag: number): Buffer {
   const nonce = Buffer.alloc(12);
   nonce.writeUInt32BE(index, 7);

@@ -73,7 +73,7 @@ test('chunks cannot be reordered, dropped, repeated or taken from another snapsh
     [first, second, last, last],
     [foreign, second, last],
   ])
-    await expect(open([header, ...chunks])).rejects.toMatchObject(corrupt);
+    await expect(open([header, ...chunks]).then(() => 'opened')).rejects.toMatchObject(corrupt);
 });
 
 test('a missing key is named, also without a record', async () => {
