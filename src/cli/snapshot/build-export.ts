@@ -41,7 +41,7 @@ import { printWarnings } from './session.ts';
 
 export interface BuildRequest extends Omit<FetchPlanRequest, 'binaries' | 'workDir'> {
   readonly invocation: Invocation;
-  readonly onDefragment: (sizeBytes: number) => void;
+  readonly onDefragment: (doneBytes: number, totalBytes: number) => void;
 }
 
 export interface BuiltFile
@@ -125,11 +125,12 @@ async function prepare(
   const point = { entry, revision: (await readDatabaseEnd(file)).revision };
   const bump =
     amount === undefined ? null : revisionBumpFor(point, amount, await readStoredRevisions(backup));
-  context.onDefragment(size);
+  const onProgress = (share: number) => context.onDefragment(share * size, size);
+  onProgress(0);
   const binaries = () => etcdFor(entry, context);
   const digest = verifiedRevision === point.revision ? verifiedDigest : undefined;
   const bumpTo = bump?.revision;
-  const preparing = prepareExport({ file, workDir, binaries, bumpTo, digest, signal });
+  const preparing = prepareExport({ file, workDir, binaries, bumpTo, digest, onProgress, signal });
   await traced('defragmentation', preparing);
   return bump;
 }

@@ -46,8 +46,8 @@ export async function run(invocation: Invocation): Promise<number> {
       signal: session.signal,
       onProgress: (doneBytes) => progress.show({ what: 'Fetching', doneBytes, totalBytes }),
       onReplay: progress.showReplay,
-      onDefragment: (size) =>
-        progress.show({ what: 'Defragmenting', doneBytes: 0, totalBytes: size }),
+      onDefragment: (doneBytes, totalBytes) =>
+        progress.show({ what: 'Defragmenting', doneBytes, totalBytes }),
     });
     const backup = await readBackup(session, invocation);
     const context = {

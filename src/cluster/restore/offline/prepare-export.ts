@@ -25,6 +25,8 @@ export interface ExportRequest {
   readonly bumpTo: number | undefined;
   /** The digest of the file's last revision, if the caller has just computed it. */
   readonly digest?: string | undefined;
+  /** Called after each pass over the data, with the share of the work that is done. */
+  readonly onProgress?: (share: number) => void;
   readonly signal: AbortSignal;
 }
 
@@ -41,11 +43,13 @@ export async function prepareExport(request: ExportRequest): Promise<void> {
   try {
     if (await isKnownStorage(file)) {
       const index = await RecordIndex.of(file, signal);
+      request.onProgress?.(1 / 3);
       await rewriteDatabase({ file, directory, index, compactTo: revision, bumpTo, signal });
     } else await rewriteWithEtcd(request, directory);
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
+  request.onProgress?.(2 / 3);
   if ((await scan()).at(bumpTo ?? revision) !== digest)
     throw restoreFailedError(
       `The compacted file does not have the keys of revision ${revision} (S35).`,
