@@ -8,6 +8,7 @@ export interface VoterHealth {
   readonly hasDifferingData: boolean;
   /** S38: the members that the backup has found damaged. */
   readonly damagedNames?: readonly string[] | undefined;
+  readonly isDisputed?: boolean | undefined;
   readonly members: readonly { readonly name: string; readonly problem?: MemberProblem }[];
 }
 
@@ -24,6 +25,8 @@ export function safeToStopOneOf(health: VoterHealth): {
   const lost = members.find(({ problem }) => problem === 'missing-files');
   if (lost) return { safe: false, reason: `${lost.name} ${problemPhrases['missing-files']}` };
   if (quorumMargin(healthy, voters) >= 1) {
+    if (health.isDisputed)
+      return { safe: false, reason: 'the backup is disputed, so a member may be damaged' };
     if (damaged)
       return { safe: false, reason: `the data of ${damaged} is damaged, so replace it first` };
     return { safe: true, reason: `${healthy} of ${voters} voters are healthy` };

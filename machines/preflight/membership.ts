@@ -92,6 +92,35 @@ export function checkResizeData(damagedNames: readonly string[] = []): readonly 
   );
 }
 
+/** S38: the cluster chooses who leaves without knowing of damage, so `keep` must exclude it. */
+export function checkShrinkData(
+  { size, keep }: { readonly size: number; readonly keep?: readonly string[] | undefined },
+  members: readonly Member[],
+  damagedNames: readonly string[] = [],
+): readonly Finding[] {
+  if (size >= votersOf(members).length) return [];
+  const staying = keep ?? members.map(memberName);
+  return damagedNames
+    .filter((name) => staying.includes(name))
+    .map((name) =>
+      blocker(
+        `Cannot shrink the cluster: intact members could leave while the damaged ${name} stays (S38).`,
+        `Run ${quotedCommand('node', 'replace', name)} first, or name only intact members with --keep.`,
+      ),
+    );
+}
+
+/** S38: only warns, because a dispute may last until a member is replaced. */
+export function checkDispute(isDisputed = false): readonly Finding[] {
+  if (!isDisputed) return [];
+  return [
+    warning(
+      'The backup is disputed. A member that leaves may have the only intact data, and a new one may copy damage (S38).',
+      'Settle the dispute first. "e2d status" shows how.',
+    ),
+  ];
+}
+
 /** S25: warns that a healthy member leaves only when all others are healthy. */
 export function checkDeparture(
   member: Member,

@@ -30,6 +30,16 @@ export const disputeGuards: readonly Guard[] = [
     },
   },
   {
+    id: 'S38-shrink',
+    rule: 'S38',
+    guard: 'a shrink that could keep a damaged member is refused',
+    prevents: 'Only the damaged data is left.',
+    file: 'machines/preflight/membership.ts',
+    find: 'staying.includes(name)',
+    without: 'false',
+    caughtBy: { file: 'test/unit/machines/preflight/checks.test.ts', test: 'no shrink keeps' },
+  },
+  {
     id: 'S38-malformed',
     rule: 'S38',
     guard: 'a malformed database is checked with the other members',

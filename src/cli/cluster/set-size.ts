@@ -2,7 +2,11 @@ import type { ClusterRecord, Member } from '../../../machines/facts.ts';
 import { planSize, type SizePlan, type SizeStep } from '../../../machines/membership/plan-size.ts';
 import { desiredSizeOf, withSurplus } from '../../../machines/membership/size.ts';
 import { blocker, blockersIn, type Finding } from '../../../machines/preflight/finding.ts';
-import { checkKept, surplusMembers } from '../../../machines/preflight/membership.ts';
+import {
+  checkKept,
+  checkShrinkData,
+  surplusMembers,
+} from '../../../machines/preflight/membership.ts';
 import { learnersOf, memberName } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
@@ -71,6 +75,10 @@ async function previewResize(
   const observation = { ...desired, members, statuses, peers: [], places: report?.members ?? [] };
   const findings = [
     ...(await checkSize(size, record, cluster)),
+    // S28: a resize can always be taken back.
+    ...(size === record.requiredSize
+      ? []
+      : checkShrinkData({ size, keep }, members, report?.snapshots?.health?.damagedMembers)),
     ...(keep === undefined ? [] : checkKept(keep, observation)),
   ];
   return { plan: planSize(observation, standingBy(report, members, desired)), surplus, findings };

@@ -3,7 +3,11 @@ import type { LeavingMember } from '../../../machines/desired-state.ts';
 import type { Member } from '../../../machines/facts.ts';
 import { desiredSizeOf, isToLeave } from '../../../machines/membership/size.ts';
 import { asWarning, blocker, type Finding } from '../../../machines/preflight/finding.ts';
-import { checkDeparture, checkLeaderData } from '../../../machines/preflight/membership.ts';
+import {
+  checkDeparture,
+  checkDispute,
+  checkLeaderData,
+} from '../../../machines/preflight/membership.ts';
 import {
   healthyVoters,
   memberName,
@@ -130,6 +134,7 @@ export async function checkDeparturePlan(
       ...(isDespiteMajority
         ? []
         : checkLeaderData(member, seen, report?.snapshots?.health?.damagedMembers)),
+      ...checkDispute(report?.snapshots?.health?.isDisputed),
       ...(await checkJoin(plan, { report, endpoints, bounds })),
     ],
     disarmsThrough: mustDisarm ? other : null,

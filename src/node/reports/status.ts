@@ -563,6 +563,7 @@ function safeToStopOne(
     members,
     voters: voters.length,
     healthy: healthyVoters(observation.members, observation.statuses).length,
+    isDisputed: snapshots?.health?.isDisputed,
     damagedNames: snapshots?.health?.damagedMembers,
     hasDifferingData: corruptWarning(context) !== null,
   });

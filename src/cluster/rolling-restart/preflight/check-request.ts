@@ -1,7 +1,11 @@
 import type { ClusterDesiredState } from '../../../../machines/desired-state.ts';
 import { checkAlarms } from '../../../../machines/preflight/alarms.ts';
 import { type Finding, warning } from '../../../../machines/preflight/finding.ts';
-import { checkResize, checkResizeData } from '../../../../machines/preflight/membership.ts';
+import {
+  checkDispute,
+  checkResize,
+  checkResizeData,
+} from '../../../../machines/preflight/membership.ts';
 import { checkQuorumMargin } from '../../../../machines/preflight/quorum-margin.ts';
 import { checkHazards, launchSteps } from '../../../../machines/preflight/versions.ts';
 import { lastRequestedSettings } from '../../../../machines/rolling-restart/next-settings.ts';
@@ -64,6 +68,7 @@ export async function checkSize(
   return [
     ...(await probeAlarms(deps)),
     ...checkResize(size, observation),
+    ...checkDispute(deps.report?.snapshots?.health?.isDisputed),
     ...checkResizeData(deps.report?.snapshots?.health?.damagedMembers),
   ];
 }

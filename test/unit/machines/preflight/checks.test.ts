@@ -5,10 +5,12 @@ import { checkDiskSpace } from '../../../../machines/preflight/disk-space.ts';
 import { blocker, type Finding, warning } from '../../../../machines/preflight/finding.ts';
 import {
   checkDeparture,
+  checkDispute,
   checkKept,
   checkLeaderData,
   checkResize,
   checkResizeData,
+  checkShrinkData,
 } from '../../../../machines/preflight/membership.ts';
 import {
   checkQuorumMargin,
@@ -124,12 +126,27 @@ describe('S27: preflight checks', () => {
     expect([...check('a', 'a'), ...check('b', 'c')]).toEqual([]);
   });
 
-  test('S38: a damaged member makes a stop unsafe, and blocks no resize', () => {
+  test('S38: a damaged member makes a stop unsafe, and warns before a resize', () => {
     const health = { voters: 3, healthy: 3, hasDifferingData: false, members: [] };
     expect(safeToStopOneOf(health).safe).toBe(true);
     expect(safeToStopOneOf({ ...health, damagedNames: ['b'] }).safe).toBe(false);
     expect(severities(checkResizeData(['b']))).toBe('warning');
     expect(checkResizeData()).toEqual([]);
+  });
+
+  test('S38: a dispute makes a stop unsafe, and warns before a change of members', () => {
+    const health = { voters: 3, healthy: 3, hasDifferingData: false, members: [] };
+    expect(safeToStopOneOf({ ...health, isDisputed: true }).safe).toBe(false);
+    expect(severities(checkDispute(true))).toBe('warning');
+    expect(checkDispute()).toEqual([]);
+  });
+
+  test('S38: no shrink keeps a damaged member', () => {
+    const { members } = observation('abc', 'abc');
+    const check = (size: number, keep?: string[]) =>
+      checkShrinkData({ size, keep }, members, ['b']);
+    expect([check(1), check(1, ['b'])].map(severities)).toEqual(['blocker', 'blocker']);
+    expect([...check(1, ['a']), ...check(3), ...check(5)]).toEqual([]);
   });
 
   test('blocks while etcd rejects writes', () => {
