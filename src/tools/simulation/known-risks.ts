@@ -1,6 +1,6 @@
 /**
- * The bad outcomes that a run may have and still pass. Each is a row of "Known risks" in
- * docs/limits.md, which begins with these words.
+ * The bad outcomes that a run may have and still pass. Each is a row of "Known risks" or
+ * "Known defects" in docs/limits.md, which begins with these words.
  */
 export const knownRiskRows = {
   'confirmed-loss': 'You confirm a restore or recovery',
