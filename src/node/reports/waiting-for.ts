@@ -79,25 +79,31 @@ function decisionWait({ context, hasTag }: NodeSnapshot): WaitReport | null {
   // Between two attempts of a failed restore, the remedies must still name its restore points.
   const isRetrying = fault !== null && message.endsWith(fault.message);
   const ofRestore = isRetrying && isBackupDamage(fault.code) ? backupRemedies(context) : {};
-  const sentence = message + describeChoice(context, remedies);
-  return { rule, sentence, command, ...(remedies && { remedies }), ...ofRestore };
+  const wait = { rule, sentence: message, command, ...(remedies && { remedies }) };
+  return { ...withChoice(wait, context), ...ofRestore };
 }
 
 /** S35: a remedy that names one of several histories must not hide the others. */
-function describeChoice(
-  { storePoint }: NodeSnapshot['context'],
-  remedies: WaitReport['remedies'],
-): string {
-  if (storePoint?.choice === undefined) return '';
+function withChoice(wait: WaitReport, { storePoint }: NodeSnapshot['context']): WaitReport {
+  if (storePoint?.choice === undefined) return wait;
   const { name, choice } = storePoint;
-  const offers = (remedies ?? []).flatMap((remedy) =>
-    remedy.kind === 'command' ? [remedy.args] : [],
+  const { remedies = [] } = wait;
+  const offerIndex = remedies.findIndex(
+    (one) => one.kind === 'command' && one.args[0] === 'restore' && one.args[1] === name,
   );
-  if (!offers.some(([verb, point]) => verb === 'restore' && point === name)) return '';
-  const commands = [...new Set([name, ...choice.names])].map((one) =>
-    quotedCommand('restore', namedPoint(one)),
-  );
-  return `. Before you restore, note that ${choice.why} You can run ${commands.join(' or ')}`;
+  if (offerIndex < 0) return wait;
+  const points = [...new Set([name, ...choice.names])].map(namedPoint);
+  const commands = points.map((point) => quotedCommand('restore', point));
+  const others = points
+    .slice(1)
+    .map((point) => runCommand(['restore', point], { when: 'To restore another history instead' }));
+  return {
+    ...wait,
+    sentence: `${wait.sentence}. Before you restore, note that ${choice.why} You can run ${commands.join(' or ')}`,
+    ...adviceOf(remedies.toSpliced(offerIndex + 1, 0, ...others)),
+    // A command would alert an operator to a wait that can still end automatically.
+    ...(wait.command === null && { command: null }),
+  };
 }
 
 function bootstrapPlanWait({ context }: NodeSnapshot): WaitReport | null {

@@ -86,4 +86,6 @@ test('S35: a new machine that waits for old members names the rollback and both 
   const wait = waitingFor({ context, hasTag: () => true } as never);
   expect(wait?.sentence).toContain('records a rollback to revision 10');
   expect(wait?.sentence).toContain(`"e2d restore ${source.id}`);
+  expect(wait?.remedies).toMatchObject([advice.remedies[0], { args: ['restore', source.id] }]);
+  for (const { text } of wait?.remedies ?? []) expect(wait?.command).toContain(text);
 });
