@@ -19,6 +19,7 @@ const savedSchema = z.object({
   }),
   /** False if etcd has not changed since that snapshot. */
   isNew: z.boolean(),
+  warnings: z.array(text).default([]),
 });
 const errorSchema = z.object({ code: text, message: text, remedy: text.exactOptional() });
 const answerSchema = z.object({

@@ -35,7 +35,7 @@ import { byteProgress } from '../output/byte-progress.ts';
 import { commandFlag, helpOf, isOn } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { isStoreOfNode } from './choose-store.ts';
-import { withStore } from './session.ts';
+import { printWarnings, withStore } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   const wanted = saveOptionsOf(invocation);
@@ -83,6 +83,7 @@ async function saveThroughBackup(stateDir: string, context: SaveContext): Promis
   const onWaiting = () =>
     invocation.terminal.err(`e2d backup is saving the snapshot (${seconds(tookMs())})\n`);
   const saved = await askSave(stateDir, { signal: session.signal, onWaiting });
+  printWarnings(saved.warnings, invocation);
   return printSaved(saved, tookMs(), invocation);
 }
 

@@ -1,9 +1,11 @@
+import { openDispute } from '../../../machines/backup/graph/open-dispute.ts';
 import type { TakenSnapshot } from '../../../machines/backup/snapshot-facts.ts';
 import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { untilAborted } from '../../adapters/object-stores/retry.ts';
 import type { Clock } from '../../base/clock/clock.ts';
 import { deadline } from '../../base/clock/deadline.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { disputeWarning } from '../../cluster/backup/disputes/dispute-status.ts';
 import type { StoreView } from '../../cluster/backup/open-snapshots.ts';
 import type { ControlMethod } from '../admin-api/requests.ts';
 
@@ -54,7 +56,9 @@ async function save({ save, open, stopped }: SaveDeps): Promise<object> {
     const { entries } = await catalogue.list({ signal, isLatestEnough: true });
     const record = entries.filter(isE2dEntry).find((entry) => entry.id === id)?.record;
     if (record === undefined) throw new Error(`the backup store does not list ${id}`);
-    return { place: catalogue.store.objects.place, record, isNew: kind === 'taken' };
+    const dispute = openDispute(entries, record.lineage);
+    const warning = dispute && { warnings: [disputeWarning(dispute.since.id, dispute)] };
+    return { place: catalogue.store.objects.place, record, isNew: kind === 'taken', ...warning };
   } catch (error) {
     const { code, message, remedy } =
       error instanceof E2dError
