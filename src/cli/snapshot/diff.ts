@@ -1,9 +1,10 @@
 import type { StoredEvent } from '../../../machines/backup/change-log-segments.ts';
 import { hasSnapshot } from '../../../machines/backup/graph/timeline.ts';
-import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
+import type { RestorePlan, RestoreRequest } from '../../../machines/backup/planner/types.ts';
 import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
 import { takenAtMs } from '../../../machines/backup/snapshot-order.ts';
 import { requirePlan } from '../../cluster/backup/change-log/follow-plan.ts';
+import { parseRestoreRequest } from '../../cluster/backup/change-log/point-names.ts';
 import { branchesSince, changesSince } from '../../cluster/backup/key-history/changes-since.ts';
 import { printableKey } from '../../cluster/backup/key-history/key-names.ts';
 import { type KeySelection, latin1Of } from '../../cluster/backup/key-history/key-selection.ts';
@@ -42,7 +43,7 @@ export async function run(invocation: Invocation): Promise<number> {
   return withBackupHistory(invocation, async (backupHistory) => {
     const points: Point[] = [];
     for (const text of invocation.args) {
-      points.push(await pointAt(pointInTimeArgument(text, invocation), backupHistory));
+      points.push(await pointAt(pointArgument(text, backupHistory, invocation), backupHistory));
     }
     printWarnings([...new Set(points.flatMap(({ plan }) => plan.warnings))], invocation);
     const [from, to] = points.toSorted(byTimeline) as [Point, Point];
@@ -104,13 +105,21 @@ async function readObjectDiffs(
   return (key) => renderYamlDiff({ before: before.get(key), after: after.get(key) }, options);
 }
 
-function pointInTimeArgument(text: string, invocation: Invocation): PointInTime {
+function pointArgument(
+  text: string,
+  { backup }: BackupHistory,
+  invocation: Invocation,
+): RestoreRequest {
+  if (/.@latest$/.test(text)) return parseRestoreRequest(text, backup.listing.entries);
   const given = pointInTime.parse(text);
   if (given !== undefined) return toPointInTime(given);
-  throw usageError(`${JSON.stringify(text)} must be ${pointInTime.allowed}.`, invocation);
+  throw usageError(
+    `${JSON.stringify(text)} must be ID@latest, ${pointInTime.allowed}.`,
+    invocation,
+  );
 }
 
-async function pointAt(at: PointInTime, backupHistory: BackupHistory): Promise<Point> {
+async function pointAt(at: RestoreRequest, backupHistory: BackupHistory): Promise<Point> {
   const plan = await requirePlan(backupHistory.backup, {
     ...readOnlyQuery(at, backupHistory),
     optionFor: (point) => `revision ${pointName(point, backupHistory)}`,

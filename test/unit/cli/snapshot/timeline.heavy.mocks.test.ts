@@ -129,3 +129,16 @@ test.each(['/a\xff\x00', '/line\nbreak', '-flag', '/space ', 'escaped:/a', '/50%
     expect(written).toEqual({ [key]: 'value' });
   },
 );
+
+test('"snapshot diff" reads ID@latest as the end of that history', async () => {
+  const [old, next] = [start(0, 10), start(100, 10)];
+  const { call } = await backupOf(
+    [old, {}, { 1: putOf('/a', 'a'), 2: putOf('/b', 'b') }],
+    [next, {}, { 101: putOf('/a', 'other') }],
+  );
+  const end = `${old.id}@latest`;
+  expect((await call('diff', end, `${next.id}@latest`)).out).toBe('~ /a\n- /b\n');
+  expect((await call('diff', `${old.id}@11`, end)).out).toBe('+ /b\n');
+  expect((await call('diff', 'typo@latest', end)).err).toContain('"typo" was not found');
+  expect(await call('diff', 'typo', end)).toMatchObject({ exit: 2 });
+});
