@@ -15,6 +15,7 @@ import { readLogEnd } from '../../adapters/etcd/data-dir/wal-end.ts';
 import { readOwner } from '../../adapters/etcd/data-dir/wal-owner.ts';
 import { hasConditionalWrites } from '../../adapters/object-stores/conditional-writes.ts';
 import type { Clock } from '../../base/clock/clock.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
 import { expectedDatabaseBytes } from '../backup/formats/bolt.ts';
 import { ShutdownLog } from '../backup/listing/shutdown-log.ts';
 import type { OpenSnapshots } from '../backup/open-snapshots.ts';
@@ -44,7 +45,7 @@ export function realShutdownHost(deps: ShutdownHostDeps): ShutdownHost {
       await snapshots.catalogue.mark({ signal });
       return snapshots;
     },
-    readStoppedData: () => readStoppedData(dataDir),
+    readStoppedData: () => readStoppedData(dataDir).catch(explainMissingFile),
     history: {
       eventsFrom: (revision) => readEventsFrom(databaseIn(dataDir), revision),
       snapshot: async (bounds) => (await streamOf(databaseIn(dataDir)))(bounds),
@@ -74,6 +75,15 @@ async function readStoppedData(dataDir: string): Promise<StoppedData> {
     revision,
     loggedRevision: await readLoggedRevision(wal, { index, revision }),
   };
+}
+
+/** etcd keeps serving from deleted files, which are gone once it stops. */
+function explainMissingFile(cause: NodeJS.ErrnoException): never {
+  if (cause.code !== 'ENOENT') throw cause;
+  throw new E2dError(
+    `Cannot check that this member's last writes are in the backup, because ${cause.path} is missing.`,
+    { code: 'E2D_DATA_DIR', cause },
+  );
 }
 
 async function saveStoppedData(

@@ -44,3 +44,15 @@ test('a stopped database from before the last election does not look like a roll
   expect(record).toMatchObject({ ordinal: 0, raftTerm: 9 });
   expect(record.revision).toBeGreaterThan(1);
 });
+
+test('S30: says what deleted files mean for the backup', async () => {
+  const withoutMember = realShutdownHost({
+    dataDir: temporaryDirectory('deleted'),
+    clock: systemClock,
+    open: () => expect.unreachable(),
+    etcdVersion: async () => null,
+  });
+  await expect(withoutMember.readStoppedData()).rejects.toThrow(/last writes.*snap.db is missing/);
+  const withoutWal = await hostOf(new BackupFixture());
+  await expect(withoutWal.readStoppedData()).rejects.toThrow(/last writes.*wal is missing/);
+});
