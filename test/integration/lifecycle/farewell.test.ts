@@ -12,6 +12,7 @@ beforeAll(async () => {
   const flags = ['--health-check-timeout', '5m', '--on-exit', 'leave', stableLeader];
   cluster = new TestCluster({ size: 3, flags });
   await cluster.startHealthy();
+  for (const node of cluster.nodes) await node.isSettled();
   writer = cluster.writer();
   await writer.hasWritten(20);
 });
