@@ -9,6 +9,7 @@ import { type Answer, chooseBranch } from './forks.ts';
 import { gapBefore, nearestPoints, refusePoint, unusableReason } from './refusals.ts';
 import { type Bounds, boundsAt, logsForTime } from './time.ts';
 import type { Outcome, Refusal, Requester, RestoreRequest, StoreContents } from './types.ts';
+import { refuseDoubtful } from './unverified-end.ts';
 import {
   lowestId,
   minLogs,
@@ -50,6 +51,11 @@ export function planPoint(
     }
     if (unlisted.length > 0) return { kind: 'unread', logsOf: unlisted };
     outcome = planInBranches(point, earlier, { history, contents }, requester);
+    // S26, S35: an operator chooses unverified changes only by naming their revision.
+    if (outcome.kind === 'plan' && point.kind === 'time') {
+      const pointText = describePointInTime(point);
+      return refuseDoubtful(outcome, { history, contents }, requester, pointText) ?? outcome;
+    }
     if (outcome.kind !== 'refusal' || outcome.reason === 'forked') return outcome;
   }
   if (outcome?.kind !== 'refusal') throw new Error('There is always at least one window.');

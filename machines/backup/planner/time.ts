@@ -57,7 +57,8 @@ export function boundsAt(timeMs: number, view: View, contents: StoreContents): B
     inOrder(times.get(key) ?? []).flatMap(({ fromMs, toMs }, index): Evidence[] => [
       { revision: range.first + index, reachedMs: toMs, heldMs: -Infinity },
       {
-        revision: range.first + index - 1,
+        // S35: a change that may be of another history does not show how long this one lasted.
+        revision: range.first + index - (range.first + index === range.doubtfulFrom ? 0 : 1),
         reachedMs: Infinity,
         heldMs: Math.min(fromMs, toMs - 1),
       },

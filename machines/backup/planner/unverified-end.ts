@@ -6,7 +6,7 @@ import { nearestPoints, refusePoint, revisions } from './refusals.ts';
 import type { Refusal, Requester, RestorePlan, StoreContents } from './types.ts';
 import { viewOf } from './view.ts';
 
-const point = 'the latest revision';
+const latest = 'the latest revision';
 
 /** Hides the changes of a history that are, or may be, of another one. */
 export function undoubted({ snapshots }: History, contents: StoreContents): StoreContents {
@@ -21,9 +21,10 @@ export function undoubted({ snapshots }: History, contents: StoreContents): Stor
  * those writes and restoring data that may never have existed.
  */
 export function refuseDoubtful(
-  { entry, revision, isDoubtful }: RestorePlan,
+  { entry, revision, branch, isDoubtful }: RestorePlan,
   { history, contents }: Branch,
   requester: Requester,
+  point = latest,
 ): Refusal | null {
   if (!isDoubtful || !isE2dEntry(entry) || revision === null) return null;
   const view = viewOf(history, undoubted(history, contents), requester);
@@ -32,7 +33,8 @@ export function refuseDoubtful(
     atLeast: Infinity,
   });
   const why = `the backup is verified only up to revision ${verified.revision}. e2d stored ${revisions(verified.revision + 1, revision)} before it could compare etcd with the backup. If the cluster had been reverted just before, restoring them gives data that never existed.`;
-  return refusePoint('unverified', { point, why }, [verified, { entry, revision }]);
+  const unverified = { entry, revision, ...(branch && { branch }) };
+  return refusePoint('unverified', { point, why }, [verified, unverified]);
 }
 
 /**
@@ -53,5 +55,5 @@ export function refuseDiverged(
     .some((record) => record.revision > settledUpTo);
   if (!hasDiverged || !isE2dEntry(entry) || revision === null) return null;
   const why = `the cluster was reverted, and its later writes cannot be restored, because no snapshot has been stored since. The history from before the revert ends at revision ${revision}.`;
-  return refusePoint('forked', { point, why }, [{ entry, revision }]);
+  return refusePoint('forked', { point: latest, why }, [{ entry, revision }]);
 }

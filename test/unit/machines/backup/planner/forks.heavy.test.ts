@@ -8,6 +8,7 @@ import { nameOfPlan } from '../../../../../src/cluster/backup/change-log/point-n
 import { pointsGivenUp } from '../../../../../src/cluster/recovery/restore-point.ts';
 import { fetchPinned } from '../../../../../src/cluster/restore/choose-from-listing.ts';
 import { readBackupEnd } from '../../../../../src/cluster/shutdown/backup-end.ts';
+import { second } from '../../../../support/built-backup.ts';
 import { ForkedBackup, seeker } from '../../../../support/forked-backup.ts';
 
 const { signal } = new AbortController();
@@ -65,6 +66,19 @@ describe('S35: an unverified end', () => {
     store.note(base, 'abc', 'verified');
     store.note(base, 'abcxy', 'verified');
     expect((await question()).states).toEqual(['abc', 'abcde']);
+  });
+
+  test.each([
+    [7, 'notCovered', 3],
+    [9, 'unverified', 4],
+  ])('gives no point in time until it is verified: second %i', async (at, reason, revision) => {
+    // Revision 3 was written at second 4, and the unverified ones at seconds 8 and 10.
+    const { store, base } = await doubtful();
+    const point = { kind: 'time', timeMs: second(at) } as const;
+    const plan = async () => (await store.reader()).plan(point, seeker);
+    expect(await plan()).toMatchObject({ reason, nearest: [{ revision: 3 }, { revision: 4 }] });
+    store.note(base, 'abcde', 'verified');
+    expect(await plan()).toMatchObject({ kind: 'plan', revision });
   });
 
   test('is restored if a revert is ruled out', async () => {
