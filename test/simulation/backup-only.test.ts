@@ -169,6 +169,16 @@ test('S38: damage after a connection was compared is not taken for a rollback', 
   expect([result.violations, result.knownRisks]).toEqual([[], []]);
 });
 
+/** The only member is reverted just after a reboot has started a lineage. */
+const revertAfterReboot = drawBackupScenario(31_781_006);
+
+test('S38: the lineages before a reboot tell a revert from damage', async () => {
+  const kinds = ['reboot-loop', 'same-revision'];
+  const faults = revertAfterReboot.faults.filter(({ kind }) => kinds.includes(kind));
+  const result = await runBackupScenario({ ...revertAfterReboot, faults });
+  expect([result.violations, result.knownRisks]).toEqual([[], []]);
+});
+
 test('the first 50 seeds draw every kind of fault', () => {
   const scenarios = Array.from({ length: 50 }, (_, at) => drawBackupScenario(at + 1));
   const drawn = new Set(scenarios.flatMap(({ faults }) => faults.map(({ kind }) => kind)));

@@ -5,7 +5,7 @@
  */
 
 import type { SnapshotEntry } from '../snapshot-entry.ts';
-import { type E2dEntry, takenAtMs } from '../snapshot-order.ts';
+import { type E2dEntry, latestHistory, takenAtMs } from '../snapshot-order.ts';
 import type { ExternalOrigin, OriginInSeries, Series } from '../snapshot-record.ts';
 import { type ExternalLineage, type ListedLogs, lastActiveMs } from './external-lineages.ts';
 import { externalLineages, hasLineage, snapshotsOf } from './graph.ts';
@@ -23,6 +23,17 @@ export function seriesUpTo(entries: readonly SnapshotEntry[], lineage: string): 
   if (own === undefined) return [];
   const { name } = seriesOf(own.newest);
   return all.slice(all.indexOf(own)).filter(({ newest }) => seriesOf(newest).name === name);
+}
+
+/**
+ * Returns the snapshots of a series that lead up to a lineage. Those taken after the next lineage
+ * began are left out, because they may be of a clone.
+ */
+export function earlierInSeries(entries: readonly SnapshotEntry[], lineage: string): E2dEntry[] {
+  const series = seriesUpTo(entries, lineage);
+  return series.flatMap(({ sinceMs }, at) =>
+    latestHistory(series[at + 1]?.snapshots ?? []).filter((entry) => takenAtMs(entry) < sinceMs),
+  );
 }
 
 /**

@@ -12,6 +12,8 @@ interface StoredPast {
   readonly end: StoredEnd;
   /** The snapshots of the history that ends there, newest first. */
   readonly history: readonly SnapshotRecord[];
+  /** The earlier ones of its series. A lineage that contradicts the one before leaves it. */
+  readonly series: readonly SnapshotRecord[];
   /** The cluster's snapshots in all histories. */
   readonly all: readonly SnapshotRecord[];
 }
@@ -22,14 +24,15 @@ interface StoredPast {
  */
 export async function hasOtherChanges(
   keys: KeyDigests,
-  { end, history, all }: StoredPast,
+  { end, history, series, all }: StoredPast,
   source: SegmentSource,
 ): Promise<boolean> {
   const stored = digestsIn(end);
   for (const record of all.filter(({ revision }) => keys.at(revision) !== null)) {
     const { revision } = record;
     const digest = digestOfSnapshot(record, source);
-    if (history.includes(record) || digest === keys.at(revision)) stored.push({ revision, digest });
+    const isOfHistory = history.includes(record) || series.includes(record);
+    if (isOfHistory || digest === keys.at(revision)) stored.push({ revision, digest });
   }
   const oldest = await findDigest(history, keys.first, source).catch(nullIfDamaged);
   const differences = [...stored, { revision: keys.first, digest: oldest }].flatMap(

@@ -1,5 +1,6 @@
 import { judgeNewHistory } from '../../../../machines/backup/disputes.ts';
 import { openDispute, snapshotsOfCluster } from '../../../../machines/backup/graph/open-dispute.ts';
+import { earlierInSeries } from '../../../../machines/backup/graph/series.ts';
 import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
 import { isBehind, type LogPosition } from '../../../../machines/backup/snapshot-order.ts';
 import type { Contradiction, SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
@@ -38,6 +39,7 @@ export async function judgeSnapshot(
   const objection = { end, keys: isLower ? null : keys, open, signal: source.signal };
   const hearing = await member?.arbiter.ask({ ...objection, endpoint: member.endpoint });
   const all = snapshotsOfCluster(entries, newest.lineage).map(({ record }) => record);
+  const series = earlierInSeries(entries, newest.lineage).map(({ record }) => record);
   const wasBehind = isLower || hearing?.wasBehind === true || isBehind(position, newest);
   // Known damage explains the difference without a revert.
   const wasDamaged = hearing?.wasDamaged === true;
@@ -46,7 +48,9 @@ export async function judgeSnapshot(
     isRevertRuledOut: isRevertRuledOut || wasDamaged,
     // Without a difference in the digests, the change log has found one in the changes themselves.
     hasOtherChanges:
-      wasBehind || !hasOtherKeys || (await hasOtherChanges(keys, { end, history, all }, source)),
+      wasBehind ||
+      !hasOtherKeys ||
+      (await hasOtherChanges(keys, { end, history, series, all }, source)),
   };
   const judged = judgeNewHistory(hearing ?? { voters: 1, votes: [] }, evidence, open);
   if (judged.isRevert && !judged.isDisputed) return undefined;
