@@ -179,6 +179,11 @@ test('S38: the lineages before a reboot tell a revert from damage', async () => 
   expect([result.violations, result.knownRisks]).toEqual([[], []]);
 });
 
+test('S38: an operator accepts a revert whose other changes are compacted', async () => {
+  const result = await runBackupScenario(revertAfterReboot);
+  expect([result.violations, result.knownRisks]).toEqual([[], ['rollback-like-damage']]);
+});
+
 test('the first 50 seeds draw every kind of fault', () => {
   const scenarios = Array.from({ length: 50 }, (_, at) => drawBackupScenario(at + 1));
   const drawn = new Set(scenarios.flatMap(({ faults }) => faults.map(({ kind }) => kind)));

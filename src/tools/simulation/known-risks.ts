@@ -10,6 +10,7 @@ export const knownRiskRows = {
   'damaged-segment': 'A change log segment is deleted or damaged',
   'uncontradicted-damage': "A member's value is damaged, and the backup has nothing",
   'damage-like-rollback': 'A recent write is damaged, no other member can be asked',
+  'rollback-like-damage': 'No other member can be asked after a revert',
   'wrong-clocks': 'Several clocks are wrong',
   'old-majority-returned': 'The old majority returns',
   'old-majority-isolated': 'The old majority has quorum',

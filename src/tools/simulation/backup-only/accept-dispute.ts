@@ -3,14 +3,16 @@ import { settledDisputeKey } from '../../../../machines/backup/verdict-records.t
 import { openBackup } from './stored-backup.ts';
 import type { BackupWorld } from './world.ts';
 
-/** S28: like `snapshot verify --accept`, but only if no majority can outvote the damaged member. */
+/** S28: like `snapshot verify --accept`, but only for a dispute that e2d cannot settle. */
 export async function acceptDispute(world: BackupWorld): Promise<void> {
-  const { damage, store, machine } = world;
-  if (damage === null || damage.cluster.runningMembers.length >= 3) return;
+  const { damage, store, machine, hiddenReverts } = world;
+  const lacksMajority = damage !== null && damage.cluster.runningMembers.length < 3;
+  if (!lacksMajority && hiddenReverts.size === 0) return;
   const { entries } = (await openBackup(world)).listing;
   const dispute = openDispute(entries, machine.running?.lineage ?? '');
-  if (dispute === undefined) return;
+  if (dispute === undefined || !(lacksMajority || hiddenReverts.has(dispute.since.id))) return;
   world.trace.note(world, 'operator: e2d snapshot verify --accept');
   store.put(settledDisputeKey(dispute.snapshotId), { kind: 'text', text: '{}' });
-  damage.isAccepted = true;
+  if (lacksMajority) damage.isAccepted = true;
+  else world.knownRisks.add('rollback-like-damage');
 }

@@ -13,6 +13,7 @@ import { ExactPointsChecker } from './checkers/exact-points.ts';
 import { OneHistoryChecker } from './checkers/one-history.ts';
 import { OtherClustersChecker } from './checkers/other-clusters.ts';
 import { backupFaults } from './faults.ts';
+import { noteHiddenRevert } from './hidden-revert.ts';
 import type { BackupFault, BackupScenario } from './scenario.ts';
 import { endMs, healAtMs } from './timing.ts';
 import { BackupWorld } from './world.ts';
@@ -45,6 +46,7 @@ export async function runBackupScenario(scenario: BackupScenario): Promise<Backu
     new CatchUpChecker(world, report),
   ];
   world.onStoreChange = (change, writer) => {
+    noteHiddenRevert(change, world);
     for (const checker of checkers) checker.onStoreChange?.(change, writer);
   };
   const injected = scheduleFaults(world, faults);

@@ -57,6 +57,8 @@ export class BackupWorld {
   /** A clone that leaves no evidence in the backup store. */
   hiddenClone: Site | null = null;
   damage: SilentDamage | null = null;
+  /** The snapshots that began a dispute after a revert that nothing could tell from damage. */
+  readonly hiddenReverts = new Set<string>();
   onStoreChange: (change: StoreChange, writer: BackupMachine) => void = () => undefined;
   /** The cluster behind the wrong endpoint, which no machine should back up. */
   readonly stranger: Site | null;
