@@ -1,3 +1,6 @@
+import { openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
+import { isE2dEntry } from '../../../../machines/backup/snapshot-order.ts';
+import { settledDisputeKey } from '../../../../machines/backup/verdict-records.ts';
 import { recordKey } from '../../../cluster/backup/listing/layout.ts';
 import { hasDamage } from '../etcd/damage.ts';
 import type { RaftMember } from '../etcd/member.ts';
@@ -8,6 +11,20 @@ import { unprovedSegments } from './unproved-segments.ts';
 
 export function damagedSnapshots(store: SimulatedStore) {
   return intactSnapshots(store).filter(({ keyspace }) => hasDamage(keyspace));
+}
+
+/** Tells whether a restore must ask because of damage, or may have to go back to avoid it. */
+export function hasUnsettledDamage(store: SimulatedStore): boolean {
+  const [lastDamaged] = damagedSnapshots(store);
+  if (lastDamaged === undefined) return false;
+  const lineages = new Set(store.entries.filter(isE2dEntry).map(({ record }) => record.lineage));
+  const [newest] = intactSnapshots(store).filter(
+    ({ keyspace }) => keyspace.clusterId === lastDamaged.keyspace.clusterId,
+  );
+  const isDisputed = [...lineages]
+    .flatMap((lineage) => openDispute(store.entries, lineage) ?? [])
+    .some(({ snapshotId }) => !store.objects.has(settledDisputeKey(snapshotId)));
+  return newest?.id === lastDamaged.id || isDisputed;
 }
 
 export function addsData({ kind, key }: StoreChange, store: SimulatedStore): boolean {

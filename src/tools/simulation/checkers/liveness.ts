@@ -22,7 +22,7 @@ import type { World } from '../world.ts';
 import { lineageIn } from './backup-retention.ts';
 import { intactSnapshots } from './change-log.ts';
 import type { Checker, Violation } from './checker.ts';
-import { damagedSnapshots } from './hidden-damage.ts';
+import { hasUnsettledDamage } from './hidden-damage.ts';
 import { IsolationTracker } from './isolation.ts';
 import { unprovedSegments } from './unproved-segments.ts';
 
@@ -233,7 +233,7 @@ export function canRestore(world: World, copies: readonly ClusterId[] = []): boo
     ownSnapshots.length > 0 &&
     ownSnapshots.length + ofCopies.length === store.entries.length &&
     store.damagedSegments.size === 0 &&
-    damagedSnapshots(store).length === 0 &&
+    !hasUnsettledDamage(store) &&
     !endsUnproved(store)
   );
 }

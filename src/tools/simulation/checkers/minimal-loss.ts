@@ -7,7 +7,7 @@ import type { StatedLoss, WorldEvent } from '../events.ts';
 import { servingClusters } from '../health.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
-import { damagedSnapshots } from './hidden-damage.ts';
+import { hasUnsettledDamage } from './hidden-damage.ts';
 import { type RestoreSource, restorableSources } from './restorable.ts';
 
 /** The acknowledged writes of one cluster, and the restore sources at one point in time. */
@@ -84,7 +84,7 @@ export class MinimalLossChecker implements Checker {
     const histories = currentClusters(world).map((id) =>
       writes.filter((one) => one.clusterId === id || this.#inherited.get(id)?.has(nameOf(one))),
     );
-    const hasDamagedValue = world.store !== null && damagedSnapshots(world.store).length > 0;
+    const hasDamagedValue = world.store !== null && hasUnsettledDamage(world.store);
     return { histories, sources: restorableSources(world), hasDamagedValue };
   }
 
