@@ -49,6 +49,12 @@ export function damagedIn(poll: Poll, open: Contradiction | undefined): readonly
   return open?.hasMajority === false ? [...outvoted, ...membersThatAgree(poll)] : outvoted;
 }
 
+/** A member that has become unreachable keeps its answer to the same question. */
+export function withEarlierVotes({ voters, votes }: Poll, earlier: Poll | null): Poll {
+  const isMissing = ({ memberId }: Vote) => !votes.some((vote) => vote.memberId === memberId);
+  return { voters, votes: [...votes, ...(earlier?.votes.filter(isMissing) ?? [])] };
+}
+
 /** A new member copies the leader's data, so known damage must not gain votes by spreading. */
 export function withoutCopies(
   votes: readonly Vote[],

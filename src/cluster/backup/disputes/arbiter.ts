@@ -3,6 +3,7 @@ import {
   majorityContradicts,
   membersThatAgree,
   type Poll,
+  withEarlierVotes,
   withoutCopies,
 } from '../../../../machines/backup/disputes.ts';
 import type { Contradiction } from '../../../../machines/backup/snapshot-record.ts';
@@ -28,6 +29,8 @@ interface Question extends Objection {
   readonly endpoint: LogSource | EtcdEndpoint;
   /** The dispute that the backup is already in. */
   readonly open?: Contradiction | undefined;
+  /** Asks the members again, although they have been heard. */
+  readonly isRepeated?: boolean;
 }
 
 export interface Hearing extends Poll {
@@ -132,7 +135,10 @@ export class Arbiter {
     await this.refuseDamaged(endpoint, signal);
     const seat = await seatOf(endpoint, signal);
     const known = this.heard(endpoint, end);
-    const poll = known ?? (await this.#poll({ ...objection, endpoint }, seat));
+    const poll =
+      known && !objection.isRepeated
+        ? known
+        : withEarlierVotes(await this.#poll({ ...objection, endpoint }, seat), known);
     const wasDamaged = this.verdicts.damagedIn(seat).includes(seat.memberId);
     const hearing = { ...poll, wasDamaged, wasBehind: wasBehind || known?.wasBehind === true };
     this.#last = { url: endpoint.url, hash: end.verified.hash, hearing };

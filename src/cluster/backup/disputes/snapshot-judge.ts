@@ -52,7 +52,13 @@ export async function judgeSnapshot(
       !hasOtherKeys ||
       (await hasOtherChanges(keys, { end, history, series, all }, source)),
   };
-  const judged = judgeNewHistory(hearing ?? { voters: 1, votes: [] }, evidence, open);
+  let judged = judgeNewHistory(hearing ?? { voters: 1, votes: [] }, evidence, open);
+  // Only a dispute is reviewed later, so the members that the change log missed are asked now.
+  const wereMissed = isKnown && isKnown.votes.length < isKnown.voters;
+  if (member && wereMissed && hasOtherKeys && !judged.isDisputed) {
+    const question = { ...objection, endpoint: member.endpoint, isRepeated: true };
+    judged = judgeNewHistory(await member.arbiter.ask(question), evidence, open);
+  }
   if (judged.isRevert && !judged.isDisputed) return undefined;
   return { ...judged, snapshotId: open?.snapshotId ?? newest.id };
 }

@@ -196,6 +196,17 @@ test('S38: another cluster has no vote, and the members overrule a dispute later
   expect(await outcome()).toEqual({ ...continued, history: 2, verdicts: ['0/1-damaged'] });
 });
 
+test('S38: a snapshot asks the members that its change log could not reach', async () => {
+  const { set, clusterIds, writerAt, outcome } = await backedUp(3);
+  set(otherChanges);
+  clusterIds.fill('c2', 1);
+  const writer = writerAt(0);
+  await writer.follow();
+  clusterIds.fill('c1');
+  await writer.take();
+  expect(await outcome()).toMatchObject({ asks: false, verdicts: ['0/1-damaged'] });
+});
+
 test('S28: a dispute ends when all members confirm the new history', async () => {
   const { set, clusterIds, writerAt, outcome } = await backedUp(3);
   set(damaged, damaged, damaged);
