@@ -9,7 +9,7 @@ export const knownRiskRows = {
   'disk-rolled-back': 'One disk is rolled back',
   'damaged-segment': 'A change log segment is deleted or damaged',
   'uncontradicted-damage': "A member's value is damaged, and the backup has nothing",
-  'damage-like-rollback': 'A recent write is damaged, no other member can be asked',
+  'damage-like-rollback': "A write since etcd's last compaction is damaged",
   'rollback-like-damage': 'No other member can be asked after a revert',
   'wrong-clocks': 'Several clocks are wrong',
   'old-majority-returned': 'The old majority returns',
