@@ -39,11 +39,11 @@ export async function fetchIntoStaging(
   if (plan.ranges.length > 0) refuseNewerSnapshot(plan.entry, await binaries());
   const request = { to, isScratch: true, signal, snapshots, backup, binaries, workDir };
   try {
-    const { sha256, warnings, verifiedRevision, seen } = await staging.withProgress(
+    const { sha256, warnings, verifiedRevision, built } = await staging.withProgress(
       plan.entry.storedBytes,
       (progress) => fetchPlan(plan, { ...request, ...progress, requiresEncryption }),
     );
-    await staging.keep(to, sha256, { name, warnings, verifiedRevision, isBuilt: seen !== null });
+    await staging.keep(to, sha256, { name, warnings, verifiedRevision, isBuilt: Boolean(built) });
     return { sha256, warnings };
   } finally {
     await rm(to, { force: true });
