@@ -232,6 +232,10 @@ export const snapshotCommands: readonly Command[] = [
     examples: [
       { does: 'Compare two revisions', line: 'e2d snapshot diff 120345 120400' },
       { does: 'Compare one hour ago with ten minutes ago', line: 'e2d snapshot diff 1h 10m' },
+      {
+        does: "Compare the end of a snapshot's history with the newest backup",
+        line: 'e2d snapshot diff 2026-11-21T10:00:00Z-000000012345-a1b2c3@latest latest',
+      },
     ],
     load: () => import('./diff.ts'),
   },
