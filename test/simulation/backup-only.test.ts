@@ -169,6 +169,11 @@ test('S38: damage after a connection was compared is not taken for a rollback', 
   expect([result.violations, result.knownRisks]).toEqual([[], []]);
 });
 
+test('S26: no time gives the unverified changes of a cluster that was reverted', async () => {
+  const result = await runBackupScenario(drawBackupScenario(31_781_014));
+  expect(result.violations, failureLines(result).join('\n')).toEqual([]);
+});
+
 /** The only member is reverted just after a reboot has started a lineage. */
 const revertAfterReboot = drawBackupScenario(31_781_006);
 

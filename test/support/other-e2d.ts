@@ -22,6 +22,9 @@ export const secondReleaseCommit = '3c31f5e0';
 /** 0.3.0, the first release with a Helm chart. */
 export const firstChartReleaseCommit = 'd58f1403';
 
+/** 0.5.0, which still replays changes in etcd, and cannot read compressed, encrypted snapshots. */
+export const lastReplayingCommit = 'def9c09b5';
+
 /** The release that a rollback returns to. */
 export const latestReleaseCommit = 'def9c09b5';
 

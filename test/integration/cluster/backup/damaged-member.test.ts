@@ -78,6 +78,9 @@ test('S38: one damaged member of three never spoils the backup', async () => {
   expect(await succeeds(follower, 'snapshot', 'save')).toContain(`${follower.name} is damaged`);
   await write('after the snapshot');
   await expectNamed(follower);
+  const shrink = await leader.run('cluster', 'set', '--size', '1', '--dry-run');
+  expect(shrink.stdout + shrink.stderr).toContain(`while the damaged ${follower.name} stays`);
+  expect(shrink.code).not.toBe(0);
 
   // Another backup store gets its first snapshot from that member.
   const url = `file://${join(cluster.directory, 'second-store')}`;
@@ -140,6 +143,8 @@ test('S28, S38: damage on a single node starts a dispute, which an operator ends
     await reportWith(node, (health) => health.isDisputed);
     const { warnings, verdicts } = await write('during the dispute');
     expect(verdicts?.backup?.state).toBe('unhealthy');
+    const growth = await node.run('cluster', 'set', '--size', '3', '--dry-run');
+    expect(growth.stdout + growth.stderr).toContain('Settle the dispute first');
     const logged = node.log.length;
     await loseAllDisks();
     await node.hasLogged(/Cannot restore .*the backup is disputed/, 30_000, logged);

@@ -8,7 +8,11 @@ import { saveSnapshot } from '../../../../src/cluster/backup/snapshots/save-snap
 import { BackupProcess } from '../../../support/backup-process.ts';
 import { TestCluster } from '../../../support/cluster.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';
-import { buildRelease, hasCommit } from '../../../support/other-e2d.ts';
+import {
+  buildRelease,
+  lastReplayingCommit as commit,
+  hasCommit,
+} from '../../../support/other-e2d.ts';
 import { fileTestStore } from '../../../support/shelf.ts';
 import { smallSnapshotLike } from '../../../support/small-snapshot.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
@@ -24,7 +28,6 @@ import { deadlineMs, runProgram } from '../../compatibility/clients.ts';
 type Program = TestNode['program'];
 
 /** 0.5.0, the last release that cannot read a snapshot of version 2. */
-const commit = 'def9c09b5';
 const unsupported = /has version 2, which this e2d does not support/;
 const keepOne = ['--snapshot-keep-count', '1', '--force'];
 

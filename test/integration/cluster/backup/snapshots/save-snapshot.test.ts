@@ -236,9 +236,9 @@ describe('a snapshot of a large database', () => {
         },
       }),
     };
-    // An etcd without the metric for defragmentations can only be seen to stall.
+    // etcd 3.4 has no metric for defragmentations, and can only be seen to stall.
     await expect(saveSnapshot(optionsFor(stuck))).rejects.toThrow(
-      /etcd is (defragmenting|unresponsive)/,
+      process.env['TEST_ETCD_VERSION']?.startsWith('3.4.') ? 'is unresponsive' : 'is defragmenting',
     );
     await defragmented;
     await endpoint.linearizableRead({ timeoutMs: 60_000 });

@@ -12,7 +12,7 @@ import { callE2dJson } from '../../../../support/call-e2d.ts';
 import { editDatabase } from '../../../../support/edit-database.ts';
 import { cacheDir, etcdVersions } from '../../../../support/etcd-versions.ts';
 import { storeLikeEtcdManager } from '../../../../support/foreign-backup.ts';
-import { extractRelease, hasCommit, latestReleaseCommit } from '../../../../support/other-e2d.ts';
+import { extractRelease, hasCommit, lastReplayingCommit } from '../../../../support/other-e2d.ts';
 import type { RandomHistory } from '../../../../support/random-history.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 import { judgeWithEtcd } from './judge-with-etcd.ts';
@@ -128,12 +128,12 @@ test.each([
   expect(await readDatabaseLeases(file)).toEqual(new Map([['5', 600]]));
 });
 
-test.skipIf(!hasCommit(latestReleaseCommit))(
-  'S4: the latest release builds the same history on etcd 3.4, where no bump hides it',
+test.skipIf(!hasCommit(lastReplayingCommit))(
+  'S4: 0.5.0 builds the same history on etcd 3.4, where no bump hides it',
   async () => {
     const binaries = await useVersion(versions[0] ?? '');
     const source = temporaryDirectory('released');
-    extractRelease(latestReleaseCommit, source);
+    extractRelease(lastReplayingCommit, source);
     await copyFile(
       new URL('../../../../../tsconfig.json', import.meta.url),
       join(source, 'tsconfig.json'),
