@@ -189,4 +189,14 @@ export const disputeGuards: readonly Guard[] = [
     without: '',
     caughtBy: { file, test: 'a stopped member' },
   },
+  {
+    id: 'S38-malformed-alone',
+    rule: 'S38',
+    guard: 'a malformed database is refused while a change log runs',
+    prevents: 'Later writes rest on a snapshot that cannot be restored.',
+    file: 'src/cluster/backup/disputes/snapshot-judge.ts',
+    find: 'if (isOptional)',
+    without: 'if (false)',
+    caughtBy: { file, test: 'the only database is malformed' },
+  },
 ];

@@ -41,7 +41,7 @@ export interface Comparison extends Bounds {
   readonly arbiter?:
     | {
         ask(objection: Objection): Promise<unknown>;
-        refuseUnreadable(problem: unknown, read: Omit<Objection, 'keys'>): Promise<void>;
+        refuseUnreadable(problem: unknown, read: Omit<Objection, 'keys'>): Promise<unknown>;
       }
     | undefined;
 }

@@ -101,19 +101,26 @@ export class Arbiter {
   }
 
   /**
-   * Throws `DamagedMemberError` if `problem` shows a malformed database, and a majority has the
-   * backup's data. Without that majority, the cause may be e2d's own reader.
+   * Throws `DamagedMemberError` if `problem` shows a malformed database, and other members have the
+   * backup's data. Returns true if e2d cannot read another one either, so that its reader may be
+   * the cause.
    */
-  async refuseUnreadable(problem: unknown, read: Omit<Question, 'keys'>): Promise<void> {
+  async refuseUnreadable(problem: unknown, read: Omit<Question, 'keys'>): Promise<boolean> {
     const { endpoint, end, signal } = read;
-    if (!(problem instanceof InvalidDatabase && 'memberList' in endpoint)) return;
+    if (!(problem instanceof InvalidDatabase && 'memberList' in endpoint)) return false;
     const seat = { ...(await seatOf(endpoint, signal)), signal };
+    let isShared = false;
+    const onUnreadable = () => {
+      isShared = true;
+    };
     const others = await withOtherVoters(this.#deps.otherMembers, seat, (reached) =>
-      collectVotes(reached, verifiedPartOf(end), { ...this.#deps, signal }),
+      collectVotes(reached, verifiedPartOf(end), { ...this.#deps, signal, onUnreadable }),
     );
     const votes = [{ memberId: seat.memberId, agrees: false, digest: null }, ...others];
-    if (!damagedIn({ voters: seat.voters.length, votes }, undefined).includes(seat.memberId))
-      return;
+    const outvoted = damagedIn({ voters: seat.voters.length, votes }, undefined);
+    // A malformed database is no history that could be the right one, so it needs no majority.
+    const hasIntactCopy = !isShared && others.length > 0 && others.every(({ agrees }) => agrees);
+    if (!(hasIntactCopy || outvoted.includes(seat.memberId))) return isShared;
     await this.verdicts.record([seat.memberId], { ...seat, isDamaged: true });
     throw new DamagedMemberError(endpoint.url);
   }

@@ -5,6 +5,8 @@ import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.t
 import { isBehind, type LogPosition } from '../../../../machines/backup/snapshot-order.ts';
 import type { Contradiction, SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
+import { InvalidDatabase } from '../../../adapters/etcd/data-dir/bolt-tree.ts';
+import { E2dError } from '../../../base/errors/e2d-error.ts';
 import type { SegmentSource } from '../change-log/unpacked-size.ts';
 import { contradicts } from '../digests/compare-history.ts';
 import type { KeyDigests } from '../digests/key-digests.ts';
@@ -18,6 +20,8 @@ export interface SnapshotCase extends SegmentSource {
   /** Newest first. */
   readonly history: readonly SnapshotRecord[];
   readonly isRevertRuledOut: boolean;
+  /** S30: the backup continues without this snapshot. */
+  readonly isOptional?: boolean;
   /** Absent for a member that has stopped. */
   readonly member?: { readonly endpoint: EtcdEndpoint; readonly arbiter: Arbiter } | undefined;
 }
@@ -61,4 +65,30 @@ export async function judgeSnapshot(
   }
   if (judged.isRevert && !judged.isDisputed) return undefined;
   return { ...judged, snapshotId: open?.snapshotId ?? newest.id };
+}
+
+/**
+ * S38: judges a snapshot whose keys e2d could not read. Later changes would rest on a database that
+ * e2d cannot restore, so a malformed one is refused if possible, and disputed otherwise.
+ */
+export async function judgeUnreadable(
+  problem: unknown,
+  end: StoredEnd,
+  { entries, history: [newest], isOptional, member, signal }: SnapshotCase,
+): Promise<Contradiction | undefined> {
+  if (newest === undefined || !(problem instanceof InvalidDatabase)) return undefined;
+  const read = member && { endpoint: member.endpoint, end, signal };
+  const isShared = read && (await member.arbiter.refuseUnreadable(problem, read));
+  // S30: a fault in e2d's reader must not stop the backup.
+  if (isShared || end.verified.digest === null) return undefined;
+  if (isOptional) {
+    const message = `Cannot store a snapshot: etcd's database is malformed (${problem.message}).`;
+    throw new E2dError(message, {
+      code: 'E2D_SNAPSHOT_CORRUPT',
+      remedy: 'The earlier backup is kept (S38). See docs/runbooks/members-have-different-data.md.',
+      cause: problem,
+    });
+  }
+  const { snapshotId = newest.id } = openDispute(entries, newest.lineage) ?? {};
+  return { hasMajority: false, isRevert: false, isDisputed: true, snapshotId };
 }

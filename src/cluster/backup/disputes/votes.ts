@@ -1,5 +1,6 @@
 import { lastRevisionOfRange } from '../../../../machines/backup/digests.ts';
 import type { Vote } from '../../../../machines/backup/disputes.ts';
+import { InvalidDatabase } from '../../../adapters/etcd/data-dir/bolt-tree.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import { textOf } from '../../../base/errors/e2d-error.ts';
 import { compareWithEnd } from '../digests/compare-history.ts';
@@ -26,7 +27,7 @@ export function verifiedPartOf(end: StoredEnd): StoredEnd {
 export async function collectVotes(
   members: readonly ReachedMember[],
   end: StoredEnd,
-  deps: VoteDeps & Bounds,
+  deps: VoteDeps & Bounds & { readonly onUnreadable?: () => void },
 ): Promise<readonly Vote[]> {
   const votes: Vote[] = [];
   for (const member of members) {
@@ -35,6 +36,7 @@ export async function collectVotes(
       if (vote !== null) votes.push(vote);
     } catch (error) {
       deps.signal.throwIfAborted();
+      if (error instanceof InvalidDatabase) deps.onUnreadable?.();
       deps.onProblem(`Cannot compare ${member.endpoint.url} with the backup: ${textOf(error)}`);
     }
   }

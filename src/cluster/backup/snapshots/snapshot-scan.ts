@@ -6,7 +6,7 @@ import { contradicts } from '../digests/compare-history.ts';
 import type { KeyDigests } from '../digests/key-digests.ts';
 import { type DatabaseScan, databaseScanIn, type ScanDatabase } from '../digests/scan-database.ts';
 import type { StoredEnd } from '../digests/stored-end.ts';
-import { judgeSnapshot, type SnapshotCase } from '../disputes/snapshot-judge.ts';
+import { judgeSnapshot, judgeUnreadable, type SnapshotCase } from '../disputes/snapshot-judge.ts';
 
 /** Keeps a snapshot's record far below its size limit. */
 const maxRecordedDigests = 20_000;
@@ -57,13 +57,12 @@ export class SnapshotScan {
   }
 
   async finish(position: LogPosition): Promise<ScanResult> {
-    const { run, storedEnd, judgedBy, onScanned } = this.#options;
+    const { run, storedEnd, onScanned, onScanFailed } = this.#options;
     const keys = await this.#attempt(() => this.#scan.finish());
-    if (this.#failure !== null) await this.#judgeFailure(this.#failure.problem);
+    const contradiction = await this.#judge(keys, position);
+    if (this.#failure !== null) onScanFailed?.(this.#failure.problem);
     const first = Math.max(this.#revision, (keys?.revision ?? 0) - maxRecordedDigests);
     const range = keys?.range(first, keys.revision) ?? { first, digests: '' };
-    const scanned = keys && storedEnd && { keys, position, end: storedEnd };
-    const contradiction = scanned && judgedBy ? await judgeSnapshot(scanned, judgedBy) : undefined;
     const differs = keys && storedEnd ? contradicts(keys, storedEnd) : false;
     const isOtherHistory = differs || contradiction !== undefined;
     if (keys !== null) onScanned?.(keys, this.#from);
@@ -78,13 +77,12 @@ export class SnapshotScan {
     return this.#scan.discard();
   }
 
-  /** S38: a malformed database does not become the newest backup while other members are intact. */
-  async #judgeFailure(problem: unknown): Promise<void> {
-    const { storedEnd: end, judgedBy, signal, onScanFailed } = this.#options;
-    const member = judgedBy?.member;
-    if (end && member)
-      await member.arbiter.refuseUnreadable(problem, { endpoint: member.endpoint, end, signal });
-    onScanFailed?.(problem);
+  async #judge(keys: KeyDigests | null, position: LogPosition): Promise<Contradiction | undefined> {
+    const { storedEnd: end, judgedBy } = this.#options;
+    if (!(end && judgedBy)) return undefined;
+    return keys === null
+      ? judgeUnreadable(this.#failure?.problem, end, judgedBy)
+      : judgeSnapshot({ keys, position, end }, judgedBy);
   }
 
   async #attempt<T>(step: () => Promise<T>): Promise<T | null> {

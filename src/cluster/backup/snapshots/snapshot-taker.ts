@@ -136,6 +136,8 @@ export class SnapshotTaker {
     const run = reader.runOf(request.endpoint);
     const { abandonedId } = changes;
     const taking = { ...request, seen: listing, abandonedId, clock, run, onProblem, signal };
+    const hasRunningLog =
+      request.trigger === 'interval' && request.replaces === undefined && changes.followedId !== null;
     const onScanned = (keys: KeyDigests, from: number) => reader.keep(run, keys, from);
     const save = (extra: Pick<TakeRequest, 'onStarted' | 'onScanned'>) =>
       this.#deps.progress.during(
@@ -144,6 +146,7 @@ export class SnapshotTaker {
             ...taking,
             ...extra,
             arbiter: this.#deps.arbiter,
+            hasRunningLog,
             environment,
             onProgress: (progress) => {
               logProgress(progress);

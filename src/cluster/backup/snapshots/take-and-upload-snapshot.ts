@@ -41,6 +41,8 @@ export interface TakeRequest
   /** S38: the node of this etcd process has found that it continues the backup. */
   readonly isRevertRuledOut?: boolean;
   readonly arbiter?: Arbiter;
+  /** S30: a change log keeps storing the writes if this snapshot fails. */
+  readonly hasRunningLog?: boolean;
   /** A listing of the backup store, made before etcd is queried. */
   readonly seen: Pick<Listing, 'entries' | 'unknown'>;
   /** The snapshot whose change log is known to differ from etcd's history, if there is one. */
@@ -101,6 +103,7 @@ export async function takeAndUploadSnapshot(
       history: latestHistoryOf(seen.entries, compared.lineage).map((entry) => entry.record),
       isRevertRuledOut:
         request.isRevertRuledOut ?? continuesRun(request.run ?? null, storedEnd?.run),
+      isOptional: request.trigger === 'request' || request.hasRunningLog === true,
       member: request.arbiter && { endpoint, arbiter: request.arbiter },
     },
     storedEnd,

@@ -247,6 +247,32 @@ test('S30: a database that e2d cannot read on most members is still backed up', 
   expect(await outcome()).toEqual({ ...continued, verdicts: [] });
 });
 
+test('S38: one intact member is enough to replace a malformed database', async () => {
+  const { set, clusterIds, writerAt, outcome } = await backedUp(3);
+  set(stored, unreadable);
+  clusterIds.fill('c2', 2);
+  await writerAt(1).take();
+  expect(await outcome()).toEqual(continued);
+});
+
+test('S38: the only database is malformed, and the change log continues without it', async () => {
+  const { set, writerAt, entries } = await backedUp(1);
+  const writer = writerAt(0, 'first');
+  await writer.follow();
+  set(unreadable);
+  await expect(writer.take({ startsLog: true })).rejects.toThrow('is malformed');
+  await expect(writerAt(0).take({ trigger: 'request' })).rejects.toThrow('is malformed');
+  expect(await writer.store('later=1')).toMatchObject({ revision: 5 });
+  expect(await entries()).toHaveLength(1);
+});
+
+test('S30, S38: without a change log, a malformed database starts a dispute', async () => {
+  const { set, writerAt, outcome } = await backedUp(1);
+  set(unreadable);
+  await writerAt(0).take();
+  expect(await outcome()).toEqual(disputed);
+});
+
 test('S38: members that have copied a damaged one are no majority', async () => {
   const { set, writerAt, outcome } = await backedUp(3);
   set(stored, damaged);
