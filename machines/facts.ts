@@ -130,6 +130,8 @@ export interface Peer {
   readonly forbidsLearners?: true;
   /** Its etcd runs, but the database or the WAL was deleted. */
   readonly lacksFiles?: true;
+  /** S38: the backup has found its member's data damaged. */
+  readonly isDamaged?: true;
   /** Its etcd has crashed several times in the last minutes. */
   readonly etcdCrashLoops?: true;
   /** It was started without a backup store, and takes no snapshots. */

@@ -164,8 +164,8 @@ function ownerReader(host: ReadOnlyHost): (etcd: EtcdProcess | null) => Promise<
 
 /**
  * Returns a function that gossips this node's state whenever it changes. It adds what etcd's flags
- * forbid and the IDs of etcd processes, which the charts do not know. It also stores to which
- * cluster the node has announced that it yields (S33).
+ * forbid, known damage and the IDs of etcd processes, which the charts do not know. It also stores
+ * to which cluster the node has announced that it yields (S33).
  */
 function announcer(resources: NodeResources<ReadOnlyHost>): (snapshot: NodeSnapshot) => void {
   let lastAnnounced: Announcement | null = null;
@@ -184,10 +184,12 @@ function announcer(resources: NodeResources<ReadOnlyHost>): (snapshot: NodeSnaps
     resources.forbidsLearners = forbidsLearners(host.runningFlags?.()) || isForbiddenByConfig;
     const state = announcementOf(snapshot);
     const runs = host.runs?.exchange(state, snapshot.context);
+    const damaged = host.snapshots?.damagedAmong(resources.voters, resources.belonging);
     const announcement = {
       ...state,
       ...(resources.forbidsLearners && { forbidsLearners: true as const }),
       ...(resources.lacksFiles && { lacksFiles: true as const }),
+      ...(damaged?.some(({ id }) => id === identity.memberId) && { isDamaged: true as const }),
       ...(runs && { runs }),
     };
     if (isSameData(announcement, lastAnnounced)) return;

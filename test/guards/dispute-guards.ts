@@ -199,4 +199,17 @@ export const disputeGuards: readonly Guard[] = [
     without: 'if (false)',
     caughtBy: { file, test: 'the only database is malformed' },
   },
+  {
+    id: 'S38-join',
+    rule: 'S38',
+    guard: 'a damaged leader transfers leadership before a member is added',
+    prevents: 'A node that joins automatically copies the damage.',
+    file: 'src/cluster/membership/change-membership.ts',
+    find: 'if (leaderChange !== null)',
+    without: 'if (false)',
+    caughtBy: {
+      file: 'test/unit/tools/simulation/etcd/membership.test.ts',
+      test: 'under a leader that is not damaged',
+    },
+  },
 ];

@@ -17,7 +17,8 @@ import type {
   SnapshotRecord,
 } from '../../../machines/backup/snapshot-record.ts';
 import type { NodeEffects } from '../../../machines/effects.ts';
-import type { BootstrapPlan } from '../../../machines/facts.ts';
+import type { BootstrapPlan, Member } from '../../../machines/facts.ts';
+import type { ClusterAffiliation } from '../../../machines/lifecycle/foreign-nodes.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import type { ObjectStore } from '../../adapters/object-stores/object-store.ts';
 import type { LogOwner } from './change-log/continuous-backup.ts';
@@ -34,6 +35,8 @@ export interface SnapshotManager {
   restoreTestIsLate(): boolean;
   /** Returns this node's latest snapshot if a listing has shown that it is gone, or null. */
   missingSnapshotId(): string | null;
+  /** S38: returns those that the latest listing shows as damaged, or none during a dispute. */
+  damagedAmong(members: readonly Member[], cluster: ClusterAffiliation): readonly Member[];
   /** S35: records a requested restore before it serves. A failure is only logged (S19). */
   recordRollback(plan: BootstrapPlan, signal: AbortSignal): Promise<void>;
   /** S33: returns the alive records to write, according to the latest read of the backup store. */
@@ -117,6 +120,7 @@ export interface ReadOnlySnapshotHost {
     | 'isUploading'
     | 'restoreTestIsLate'
     | 'missingSnapshotId'
+    | 'damagedAmong'
     | 'aliveRecordsDue'
     | 'scheduledAtMs'
     | 'read'

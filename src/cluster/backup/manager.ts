@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { map, type Observable } from 'rxjs';
 import type { AliveRecord, DueAliveRecords } from '../../../machines/backup/graph/alive-records.ts';
+import { openDispute } from '../../../machines/backup/graph/open-dispute.ts';
 import type { RestoringNodes } from '../../../machines/backup/graph/owners.ts';
 import { snapshotsWithTests } from '../../../machines/backup/graph/series.ts';
 import type {
@@ -14,7 +15,8 @@ import type {
 } from '../../../machines/backup/snapshot-facts.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { NodeContext } from '../../../machines/context.ts';
-import type { BootstrapPlan, PinnedSnapshot } from '../../../machines/facts.ts';
+import type { BootstrapPlan, Member, PinnedSnapshot } from '../../../machines/facts.ts';
+import type { ClusterAffiliation } from '../../../machines/lifecycle/foreign-nodes.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { StoreAges } from '../../../machines/status-report.ts';
 import { type StatusWarning, warningsOfKind } from '../../../machines/status-warning.ts';
@@ -245,6 +247,14 @@ export class StoreManager implements SnapshotManager {
 
   missingSnapshotId(): string | null {
     return this.#watch.missingSnapshotId;
+  }
+
+  damagedAmong(members: readonly Member[], cluster: ClusterAffiliation): readonly Member[] {
+    const listing = this.#opened?.catalogue.lastListing;
+    this.arbiter.verdicts.note(listing);
+    const damaged = this.arbiter.verdicts.damagedAmong(cluster.clusterId, members);
+    if (damaged.length === 0) return damaged;
+    return openDispute(listing?.entries ?? [], cluster.lineage ?? '') ? [] : damaged;
   }
 
   aliveRecordsDue(): DueAliveRecords | null {

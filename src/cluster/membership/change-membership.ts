@@ -1,5 +1,6 @@
 import { desiredStateIn } from '../../../machines/desired-state.ts';
 import type { Member, MemberId, MemberList } from '../../../machines/facts.ts';
+import { replaceDamagedLeader } from '../../../machines/membership/damaged-leader.ts';
 import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import type {
   ClusterEvidence,
@@ -94,6 +95,9 @@ async function applyChange(change: MembershipChange, work: LockedWork): Promise<
     (await refuseReplacement(change, observed, work));
   const paused = evidence.pause && ({ isPaused: true } as const);
   if (refusal !== null) return { kind: 'refused', refusal, ...paused };
+  const leaderChange = change.kind === 'addLearner' ? replaceDamagedLeader(evidence) : null;
+  if (leaderChange?.kind === 'refused') return leaderChange;
+  if (leaderChange !== null) await leader?.moveLeader(leaderChange.to.id, work.bounds);
   const counterLease = await recordChange(change, evidence, work);
   const pendingRequest = request(change, { members: evidence.members, leader }, work);
   const memberId = await pendingRequest.catch(async (error) => {

@@ -51,6 +51,7 @@ const flagFields = [
   'awaitsAuth',
   'uploadsSnapshot',
   'lacksFiles',
+  'isDamaged',
 ] as const;
 const stages = ['acknowledged', 'committed', 'launched'] as const;
 

@@ -75,6 +75,7 @@ describe('an announcement', () => {
     ['of a node whose snapshots fail', { snapshotsFail: true }],
     ['of a node whose certificates are expiring', { certificatesEnd: true }],
     ['of a node whose etcd forbids learners', { forbidsLearners: true }],
+    ['of a node whose data is damaged', { isDamaged: true }],
     ['of a founder that has yet to enable authentication', { awaitsAuth: true }],
     ['of a node whose etcd keeps crashing', { etcdCrashLoops: true }],
     ['of a node that cannot find the newest snapshot', { storeIsInDoubt: true }],

@@ -41,6 +41,10 @@ test('S38: the backup continues without a damaged writer, which every node names
     );
     expect(inputs?.backupHealth?.damagedMembers).toEqual([damaged.name]);
   }
+  const announced = world.machines
+    .flatMap(({ e2dProcess }) => e2dProcess?.node.driver.snapshot.context.peers ?? [])
+    .flatMap(({ name, isDamaged }) => (isDamaged ? name : []));
+  expect(announced).toEqual([damaged.name, damaged.name]);
   const accused = [...storeOf(world).objects.keys()].flatMap(
     (key) => accusedMember({ kind: 'objectCreated', key, lineage: '' }) ?? [],
   );

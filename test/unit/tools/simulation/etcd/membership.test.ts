@@ -229,6 +229,21 @@ describe('e2d’s cluster changes', () => {
     expect((await members(cluster)).filter(({ learner }) => !learner)).toHaveLength(3);
   });
 
+  test('S38: add a learner only under a leader that is not damaged', async () => {
+    const cluster = await formed('ab');
+    const [damaged, intact] = [cluster.leader.name, cluster.followers[0]!.name];
+    const add = (...names: string[]) => {
+      const peers = [...'ab'].map((name) =>
+        peer(name, names.includes(name) ? { isDamaged: true } : {}),
+      );
+      const change = { kind: 'addLearner', peerUrl: peerUrlOf('c') } as const;
+      return cluster.ask(changeMembership(change, deps(cluster, intact, peers)));
+    };
+    expect(await add(damaged, intact)).toMatchObject({ refusal: { rule: 'S38' } });
+    expect(await add(damaged)).toMatchObject({ kind: 'done' });
+    expect(cluster.leader.name).toBe(intact);
+  });
+
   test('replace a member whose disk was lost', async () => {
     const cluster = await formed('abc');
     const [lost] = cluster.followers;

@@ -1,0 +1,33 @@
+import type { Member } from '../facts.ts';
+import { isNodeOfMember, leaderStatus, memberName } from '../quorum.ts';
+import type { Refusal } from '../rules.ts';
+import { quotedCommand } from '../suggested-command.ts';
+import type { ClusterEvidence } from './evidence.ts';
+import { isAliveOrSuspect } from './liveness.ts';
+import { chooseNextLeader } from './switchover.ts';
+
+type LeaderChange =
+  | { readonly kind: 'transfer'; readonly to: Member }
+  | { readonly kind: 'refused'; readonly refusal: Refusal };
+
+/**
+ * S38: a new member copies the leader's data, so a damaged leader must first transfer leadership.
+ * Returns null if the leader is not known to be damaged.
+ */
+export function replaceDamagedLeader({
+  members,
+  statuses,
+  peers,
+}: Pick<ClusterEvidence, 'members' | 'statuses' | 'peers'>): LeaderChange | null {
+  const damaged = peers.filter((peer) => peer.isDamaged && isAliveOrSuspect(peer));
+  const intact = members.filter((member) => !damaged.some((peer) => isNodeOfMember(peer, member)));
+  const leader = members.find(({ id }) => id === leaderStatus(statuses)?.memberId);
+  if (leader === undefined || intact.includes(leader)) return null;
+  const to = chooseNextLeader({ members: intact, statuses }, leader.id);
+  if (to !== undefined) return { kind: 'transfer', to };
+  const name = memberName(leader);
+  const sentence =
+    `a new member would copy the damaged data of the leader, ${name}, and no intact voter ` +
+    `answers. Make one reachable, or run ${quotedCommand('switchover')} on ${name}`;
+  return { kind: 'refused', refusal: { rule: 'S38', sentence } };
+}
