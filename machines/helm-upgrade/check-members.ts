@@ -25,7 +25,7 @@ export function checkMembers(facts: UpgradeFacts): readonly UpgradeFinding[] {
 function checkShrink({ installed, wanted, pods }: UpgradeFacts): readonly UpgradeFinding[] {
   const unfit = pods
     .slice(0, wanted.size)
-    .filter(({ state, problem }) => state !== 'serving' || problem);
+    .filter(({ state, problem, isDamaged }) => state !== 'serving' || problem || isDamaged);
   if (unfit.length === 0) return [];
   const network = unfit.some(({ state }) => state === 'silent') ? ` ${checkNetwork}` : '';
   const reinstall =
@@ -102,6 +102,7 @@ function checkRestart(facts: UpgradeFacts): readonly UpgradeFinding[] {
     // If the first pod is down already, its restart costs nothing.
     healthy: serving.filter((pod) => pod !== first && !pod.problem).length + 1,
     members: serving,
+    damagedNames: pods.filter(({ isDamaged }) => isDamaged).map(({ name }) => name),
     hasDifferingData: serving.some((pod) => pod.hasDifferingData),
   });
   if (safe) return [];
@@ -127,7 +128,10 @@ function checkResizeAccess({ installed, wanted, access }: UpgradeFacts): readonl
 }
 
 function describePods(pods: readonly PodFacts[]): string {
-  return pods
-    .map(({ name, detail, problem }) => `${name} ${problem ? problemPhrases[problem] : detail}.`)
-    .join(' ');
+  return pods.map((pod) => `${pod.name} ${describeState(pod)}.`).join(' ');
+}
+
+function describeState({ detail, problem, isDamaged }: PodFacts): string {
+  if (problem) return problemPhrases[problem];
+  return isDamaged ? 'has damaged data (S38)' : detail;
 }

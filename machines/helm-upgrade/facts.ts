@@ -46,6 +46,8 @@ export interface PodFacts {
   readonly hasDifferingData: boolean;
   /** What any pod's e2d reports about this pod's member. */
   readonly problem?: MemberProblem;
+  /** S38: set if any pod's e2d reports this pod's member as damaged. */
+  readonly isDamaged?: true;
   /** Its TLS step, and whether it has seen every member there. Absent if its e2d does not say. */
   readonly tls?: { readonly step: TlsStepName; readonly isComplete: boolean };
 }

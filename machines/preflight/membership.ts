@@ -92,6 +92,16 @@ export function checkResizeData(damagedNames: readonly string[] = []): readonly 
   );
 }
 
+/** S28, S38: only warns, because the member's replacement may need the new settings. */
+export function checkRestartData(damagedNames: readonly string[] = []): readonly Finding[] {
+  return damagedNames.map((name) =>
+    warning(
+      `The data of ${name} is damaged. It may become the leader, or fail to start again (S38).`,
+      `Run ${quotedCommand('node', 'replace', name)} first.`,
+    ),
+  );
+}
+
 /** S38: the cluster chooses who leaves without knowing of damage, so `keep` must exclude it. */
 export function checkShrinkData(
   { size, keep }: { readonly size: number; readonly keep?: readonly string[] | undefined },

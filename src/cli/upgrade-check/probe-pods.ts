@@ -66,10 +66,10 @@ export async function probePods(probe: Probe): Promise<readonly PodFacts[]> {
   const pods = await Promise.all(podNames(request.name, size).map(probeOne));
   const allMetrics = pods.map(({ metrics }) => metrics).join('\n');
   return pods.map(({ metrics: _, ...pod }) => {
-    const problem = memberProblems.find((one) =>
-      sampleIn(allMetrics, 'e2d_member_problem', `member="${pod.name}",problem="${one}"`),
-    );
-    return { ...pod, ...(problem && { problem }) };
+    const has = (one: string) =>
+      sampleIn(allMetrics, 'e2d_member_problem', `member="${pod.name}",problem="${one}"`) === 1;
+    const problem = memberProblems.find(has);
+    return { ...pod, ...(problem && { problem }), ...(has('damaged') && { isDamaged: true }) };
   });
 }
 

@@ -1,5 +1,7 @@
 import type { ClusterSpec, ControlCommand } from '../../../machines/control-files/control-files.ts';
 import type { NodeEffects } from '../../../machines/effects.ts';
+import { checkShrinkData } from '../../../machines/preflight/membership.ts';
+import { memberName } from '../../../machines/quorum.ts';
 import { writeAgreedSpec } from '../../adapters/etcd/e2d-keys/agreed-spec.ts';
 import {
   readClusterRequests,
@@ -101,13 +103,18 @@ async function setDesiredState(
   { memberCount, etcdVersion }: Partial<ClusterSpec>,
   signal: AbortSignal,
 ): Promise<void> {
-  const { own: localEtcd, endpoints, clock } = resources;
+  const { own: localEtcd, endpoints, clock, host, voters, belonging } = resources;
   const bounds = { signal, timeoutMs };
   const at = clock.wallTime();
   const preflightDeps = { own: localEtcd, endpoints, signal };
   const { record } = await readClusterRequests(localEtcd, bounds);
-  if (memberCount !== undefined)
-    enforcePreflight(await checkSize(memberCount, record, preflightDeps));
+  if (memberCount !== undefined && memberCount !== record.requiredSize) {
+    const damaged = host.snapshots?.damagedAmong(voters, belonging).map(memberName);
+    enforcePreflight([
+      ...(await checkSize(memberCount, record, preflightDeps)),
+      ...checkShrinkData({ size: memberCount }, voters, damaged),
+    ]);
+  }
   if (etcdVersion !== undefined)
     await requestVersion(resources, { version: etcdVersion, by }, signal);
   if (memberCount !== undefined)

@@ -164,6 +164,7 @@ function observationGauges(report: StatusReport): readonly Gauge[] {
   const voters = members.filter(({ learner }) => !learner);
   const healthy = voters.filter(({ health }) => health === 'healthy');
   const isHeld = quorum.state === 'held' && voters.length > 0;
+  const damaged = report.snapshots?.health?.damagedMembers ?? [];
   const silentMs = members.map((member) => member.silentMs ?? 0);
   return [
     gauge(
@@ -173,8 +174,8 @@ function observationGauges(report: StatusReport): readonly Gauge[] {
     ),
     {
       name: 'e2d_member_problem',
-      help: 'Why no stop may rely on a member that responds: behind, not-applying, missing-files or wrong-peer-url.',
-      samples: members.flatMap(({ name, problem }) =>
+      help: 'Why no stop may rely on a member that responds: behind, not-applying, missing-files, wrong-peer-url or damaged.',
+      samples: [...members, ...damaged.map((name) => ({ name, problem: 'damaged' }))].flatMap(({ name, problem }) =>
         problem ? [{ labels: { member: name, problem }, value: 1 }] : [],
       ),
     },

@@ -5,6 +5,7 @@ import {
   checkDispute,
   checkResize,
   checkResizeData,
+  checkRestartData,
 } from '../../../../machines/preflight/membership.ts';
 import { checkQuorumMargin } from '../../../../machines/preflight/quorum-margin.ts';
 import { checkHazards, launchSteps } from '../../../../machines/preflight/versions.ts';
@@ -39,6 +40,7 @@ export async function checkRestarts(
   return [
     ...(await probeAlarms(deps)),
     ...margin.map(asDelayWarning),
+    ...checkRestartData(deps.report?.snapshots?.health?.damagedMembers),
     ...nodeFindings,
     ...flagProblems(new Map(Object.entries(flags)), null),
     ...(isNewVersion ? checkHazards(version) : []),

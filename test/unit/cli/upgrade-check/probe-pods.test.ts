@@ -3,6 +3,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { probePods } from '../../../../src/cli/upgrade-check/probe-pods.ts';
+import { metricsText } from '../../../../src/node/reports/metrics-text.ts';
+import { degraded } from '../status-example.ts';
 
 /** The text of each path that has status 200. Null closes the port. */
 type Routes = Readonly<Record<string, string>> | null;
@@ -107,4 +109,11 @@ test('the upgrade check reads the problem of each pod’s own member', async () 
     'e2d_member_problem{member="db-0",problem="missing-files",cluster="a"} 1',
   );
   expect((await probe({ etcd: withLeader, e2d }))?.problem).toBe('missing-files');
+});
+
+test('S38: the upgrade check sees the damage that a node reports', async () => {
+  const health = { damagedMembers: ['db-0'] };
+  const report = { ...degraded, snapshots: { ...degraded.snapshots, health } };
+  const e2d = metrics(metricsText(report as never));
+  expect((await probe({ etcd: withLeader, e2d }))?.isDamaged).toBe(true);
 });

@@ -87,6 +87,16 @@ describe('the upgrade check', () => {
       { pods: '+', pod: { problem: 'missing-files' }, to: restart },
       'cannot start again',
     ],
+    [
+      'a restart with a damaged member',
+      { pods: '+++', pod: { isDamaged: true }, to: restart },
+      'e2d-0 is damaged',
+    ],
+    [
+      'a shrink to a damaged member',
+      { pods: '+++', pod: { isDamaged: true }, to: { size: 1 } },
+      'has damaged data',
+    ],
     ['a restart that loses quorum', { pods: '-++', to: restart }, 'Restarting e2d-2'],
     ['a restart that may lose quorum', { pods: '+??', to: restart }, 'Restarting e2d-2'],
     ['a restart that leaves two of five', { pods: '+-+-+', to: restart }, 'has only 3'],

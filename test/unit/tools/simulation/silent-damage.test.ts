@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { followControl } from '../../../../src/cluster/control-files/follow-control.ts';
 import { changeLogWritersIn } from '../../../../src/tools/simulation/change-faults.ts';
 import {
   accusedMember,
@@ -45,6 +46,10 @@ test('S38: the backup continues without a damaged writer, which every node names
     .flatMap(({ e2dProcess }) => e2dProcess?.node.driver.snapshot.context.peers ?? [])
     .flatMap(({ name, isDamaged }) => (isDamaged ? name : []));
   expect(announced).toEqual([damaged.name, damaged.name]);
+  const { resources } = damaged.e2dProcess?.node ?? expect.unreachable();
+  const shrink = { step: { kind: 'order', wanted: { memberCount: 1 } } } as never;
+  const following = followControl(resources, shrink, new AbortController().signal).catch(String);
+  expect(await resultOf(run, following, 1_000)).toContain(`the damaged ${damaged.name} stays`);
   const accused = [...storeOf(world).objects.keys()].flatMap(
     (key) => accusedMember({ kind: 'objectCreated', key, lineage: '' }) ?? [],
   );

@@ -27,3 +27,14 @@ test.for<[string, EtcdSettings]>([
   expect(findings.filter(({ severity }) => severity === 'blocker')).toEqual([]);
   expect(findings[0]?.cause).toMatch(/^m?c is not healthy/);
 });
+
+test('S38: a restart warns of a damaged member', async ({ signal }) => {
+  const before = { requiredSize: 3, settings };
+  const own = healthyEndpoint('a');
+  const endpoints = scriptedPool(own, healthyEndpoint('b'), healthyEndpoint('c'));
+  const report = { members: [], snapshots: { health: { damagedMembers: ['b'] } } } as never;
+  const request = { before, after: { ...before, wantedSettings: { flags: {} } } };
+  expect(await checkRestarts(request, { own, endpoints, report, signal }, async () => [])).toEqual([
+    expect.objectContaining({ severity: 'warning', cause: expect.stringContaining('b is damaged') }),
+  ]);
+});
