@@ -142,6 +142,7 @@ export class StoreManager implements SnapshotManager {
     this.#rollbacks = new RollbackRecorder({
       ...deps,
       open,
+      memory,
       readSoon: () => this.#watch.readSoon(),
     });
     this.#watch = new StoreWatch(deps, {
@@ -299,12 +300,12 @@ export class StoreManager implements SnapshotManager {
    * restored cluster has quorum, the nodes can still abandon it and continue the old one.
    */
   async noteQuorumAfterRestore(lineage: string, restored: PinnedSnapshot): Promise<void> {
-    this.#rollbacks.noteQuorum(lineage, restored);
+    const due = this.#rollbacks.noteQuorum(lineage, restored);
     const { id, isOrdered } = restored;
     if (!isOrdered) return;
     const seen = await this.memory.newest().catch((error) => this.#deps.onProblem(textOf(error)));
     if (seen?.id !== id || seen.lineage !== lineage || seen.revision === undefined) return;
-    await this.#recordNewest({ id, lineage, revision: seen.revision, isChosen: true });
+    await this.#recordNewest({ ...due, id, lineage, revision: seen.revision, isChosen: true });
   }
 
   async #recordNewest(snapshot: Parameters<StoreMemory['remember']>[0]): Promise<void> {

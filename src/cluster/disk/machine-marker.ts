@@ -58,6 +58,8 @@ const markerSchema = z.looseObject({
            * snapshot of its own yet.
            */
           isChosen: z.literal(true).exactOptional(),
+          /** The record of that restore, if the backup store did not have it at first. */
+          rollbackKey: z.string().exactOptional(),
         })
         .readonly()
         .optional(),

@@ -17,7 +17,7 @@ interface MemoryDeps {
 }
 
 type Remembered = Required<Pick<SeenSnapshot, 'id' | 'lineage' | 'revision'>> &
-  Pick<SeenSnapshot, 'isChosen'>;
+  Pick<SeenSnapshot, 'isChosen' | 'rollbackKey'>;
 
 /** What this machine remembers about its backup store: the store's id and newest snapshot (S1). */
 export class StoreMemory {
@@ -32,8 +32,8 @@ export class StoreMemory {
     return (await this.#knownStore())?.newest;
   }
 
-  async remember({ id, lineage, revision, isChosen }: Remembered): Promise<void> {
-    const seen = { id, lineage, revision, ...(isChosen ? { isChosen } : {}) };
+  async remember({ id, lineage, revision, isChosen, rollbackKey }: Remembered): Promise<void> {
+    const seen = { id, lineage, revision, ...(isChosen ? { isChosen } : {}), ...(rollbackKey && { rollbackKey }) };
     return rememberNewest(await this.#storeIdentity(), seen);
   }
 

@@ -103,7 +103,7 @@ test('S35: the recorded rollback makes a second loss ask, and the offered comman
   expect(stored.violations).toEqual([]);
 });
 
-test('S35: a record that the backup store refused is written after quorum', async () => {
+test.each([false, true])('S35: a record that the backup store refused is written after quorum (restart: %s)', async (restarts) => {
   const { run, write } = await continuousBackupWorld();
   const [wanted] = [await write(1), await write(2)];
   const [[machine], store] = [run.world.machines, storeOf(run.world)];
@@ -130,6 +130,10 @@ test('S35: a record that the backup store refused is written after quorum', asyn
   await run.pass(40_000);
   expect(machine.identity.lineage).not.toBe(lineage);
   expect(recorded()).toBeUndefined();
+  if (restarts) {
+    machine.powerOff()();
+    await run.pass(20_000);
+  }
   store.isFull = false;
   await run.pass(15_000);
   expect(recorded()).toMatchObject([{ replaces: lineage, revision: wanted }]);
