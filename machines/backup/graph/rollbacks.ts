@@ -3,6 +3,7 @@ import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { type E2dEntry, isE2dEntry, isRollbackBetween, takenAtMs } from '../snapshot-order.ts';
 import { currentLineage } from './current-lineage.ts';
 import { latestHistoryOf, snapshotsOf } from './graph.ts';
+import { historyOf } from './histories.ts';
 
 /** A cluster continued from an older state, because its disks were reverted. */
 export interface RollBack {
@@ -29,6 +30,16 @@ export const undoneHistoryWarning =
   'This restore point is of a history that a revert undid. The restore discards all writes since ' +
   'that revert, whatever their revision.';
 
+export const contradictedHistoryWarning =
+  "This restore point is of a history that etcd's data later contradicted. The restore discards " +
+  'all writes since that contradiction, whatever their revision.';
+
+/** Returns the event that ended the history of a restore point, according to its warnings. */
+export function undoneBy(warnings: readonly string[] = []): 'revert' | 'contradiction' | null {
+  if (warnings.includes(undoneHistoryWarning)) return 'revert';
+  return warnings.includes(contradictedHistoryWarning) ? 'contradiction' : null;
+}
+
 /** S35: tells whether a snapshot's lineage was rolled back after it. */
 export function isOfUndoneHistory(
   entry: SnapshotEntry,
@@ -43,7 +54,9 @@ export function undoneHistoryWarnings(
   entry: SnapshotEntry,
   entries: readonly SnapshotEntry[],
 ): readonly string[] {
-  return isOfUndoneHistory(entry, entries) ? [undoneHistoryWarning] : [];
+  if (entry.kind !== 'e2d' || !isOfUndoneHistory(entry, entries)) return [];
+  const { contradiction } = historyOf(entry, entries).heir?.record ?? {};
+  return [contradiction?.isRevert === false ? contradictedHistoryWarning : undoneHistoryWarning];
 }
 
 /** Returns a lineage and its ancestors, back to the last restore whose data an operator chose. */

@@ -240,6 +240,9 @@ function describeRollbackLoss(preview: PreviewInput): string {
   if (entry.kind !== 'e2d' || entry.record.lineage !== report.cluster.lineage) {
     return "ALL data in the cluster. This snapshot is not from the cluster's lineage";
   }
+  if (preview.isContradicted) {
+    return "ALL writes since etcd's data contradicted the backup, which happened after this snapshot";
+  }
   if (preview.isUndone || (position !== null && isBehind(position, entry.record))) {
     return 'ALL writes since the cluster was rolled back, which happened after this snapshot';
   }

@@ -1,4 +1,4 @@
-import { undoneHistoryWarning } from '../../../machines/backup/graph/rollbacks.ts';
+import { undoneBy } from '../../../machines/backup/graph/rollbacks.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
 import { e2dCommand, endOfHistory } from '../../../machines/suggested-command.ts';
 import { describeVerification } from '../../cluster/restore/describe-verification.ts';
@@ -13,11 +13,11 @@ export function renderReceipt(receipt: RestoreReceipt, path: string): string {
       ? source.name
       : `all writes up to revision ${source.revision} (source: ${source.name})`;
   // Both histories use the same revision numbers, so a range would understate the loss.
-  const isUndone = receipt.warnings?.includes(undoneHistoryWarning);
+  const event = undoneBy(receipt.warnings);
   const rows: readonly Row[] = [
-    ['kept', isUndone ? `${kept}, of the history that a revert undid` : kept],
+    ['kept', event ? `${kept}, of the history that a ${event} undid` : kept],
     ['digest', describeVerification(receipt.verifiedRevision ?? null, source.revision)],
-    ['discarded', isUndone ? 'all writes since that revert' : describeDiscarded(receipt)],
+    ['discarded', event ? `all writes since that ${event}` : describeDiscarded(receipt)],
     ...describeSafetySnapshot(receipt).map((line): Row => ['', line]),
     ...undoRows(receipt),
     ['old lineage', before.lineage ?? 'unknown'],

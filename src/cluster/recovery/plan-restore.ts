@@ -5,6 +5,7 @@ import { currentLineage } from '../../../machines/backup/graph/current-lineage.t
 import { snapshotsOf } from '../../../machines/backup/graph/graph.ts';
 import {
   isOfUndoneHistory,
+  undoneBy,
   undoneHistoryWarnings,
 } from '../../../machines/backup/graph/rollbacks.ts';
 import type { RestoreRequest } from '../../../machines/backup/planner/types.ts';
@@ -65,6 +66,8 @@ export interface RestoreComparison {
   readonly undoesRestore?: boolean;
   /** S35: true if a revert undid the snapshot's history, so that revisions are not comparable. */
   readonly isUndone?: boolean;
+  /** S38: true if a contradiction ended that history, without a sign of a revert. */
+  readonly isContradicted?: boolean;
   /** When the last change to replay was seen. Absent if no changes are replayed. */
   readonly changedAtMs?: number;
 }
@@ -123,6 +126,7 @@ export async function findRestoreTarget(
     otherClusters: otherClustersOf(entries, lineageOf(entry) ?? ''),
     isOfPast: isAncestorSnapshot(entry, entries, lineage),
     isUndone: isOfUndoneHistory(entry, entries),
+    isContradicted: undoneBy(undoneHistoryWarnings(entry, entries)) === 'contradiction',
     undoesRestore: wasReplaced(entry, entries, lineage),
     latest: latestLineage(report.cluster, entries).lineage,
     warnings: [...plan.warnings, ...undoneHistoryWarnings(entry, entries), ...laterChanges],

@@ -1,7 +1,7 @@
 import { basename, join } from 'node:path';
 import { words } from '../../../machines/advice/wording.ts';
 import type { WriteTimeRange } from '../../../machines/backup/change-log-segments.ts';
-import { undoneHistoryWarning } from '../../../machines/backup/graph/rollbacks.ts';
+import { undoneBy } from '../../../machines/backup/graph/rollbacks.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import type { OwnData } from '../../../machines/disk-facts.ts';
@@ -203,7 +203,7 @@ export class ManualRestore {
     facts,
     warnings,
   }: Pick<FetchedRestore, 'facts' | 'warnings'>): RevisionRange | null {
-    if (warnings.includes(undoneHistoryWarning)) return null;
+    if (undoneBy(warnings) !== null) return null;
     const { lineage, revision } = facts;
     const { identity, revision: to } = this.present;
     const isSame = lineage !== null && lineage === identity?.lineage;

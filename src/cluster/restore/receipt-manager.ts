@@ -1,4 +1,4 @@
-import { undoneHistoryWarning } from '../../../machines/backup/graph/rollbacks.ts';
+import { undoneBy } from '../../../machines/backup/graph/rollbacks.ts';
 import type { TakenSnapshot } from '../../../machines/backup/snapshot-facts.ts';
 import { isOwnData, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import type { BootstrapPlan, ClusterRecord, MemberStatus } from '../../../machines/facts.ts';
@@ -83,7 +83,7 @@ export class ReceiptManager {
     const kind = isRebuild ? 'rebuild' : replaces === undefined ? 'approve' : 'goBack';
     const safetySnapshot = kind === 'goBack' && coordinator === nodeId ? secured : null;
     // S35: both histories use the same revision numbers, so a range would understate the loss.
-    const isUndone = this.#warnings.includes(undoneHistoryWarning);
+    const isUndone = undoneBy(this.#warnings) !== null;
     const discarded = coordinator === nodeId && !isUndone ? this.#discardedRevisions : null;
     const otherNodes = plan.members
       .filter(({ name }) => name !== node)
@@ -189,7 +189,7 @@ export class ReceiptManager {
 
   /** Only the node that chose the restore point has the warning. */
   async #isUndone({ warnings, source, leftBehind }: RestoreReceipt): Promise<boolean> {
-    if (warnings?.includes(undoneHistoryWarning)) return true;
+    if (undoneBy(warnings) !== null) return true;
     if (leftBehind !== null) return false;
     return (await this.#deps.isUndone?.(source.name).catch(() => true)) ?? false;
   }

@@ -39,6 +39,12 @@ function listing(...entries: readonly SnapshotEntry[]) {
 }
 
 describe('the rollback preview', () => {
+  test('S38: does not call a dispute a rollback', () => {
+    const history = { isUndone: true, isContradicted: true };
+    const text = renderRollback({ report: running, position: now, entry, nowMs, ...history });
+    expect(text).toContain("since etcd's data contradicted the backup");
+  });
+
   test('shows the cluster next to the snapshot, and what will be discarded', () => {
     const text = renderRollback({ report: running, position: now, entry, nowMs });
     expect(text.split('\n').slice(0, 11)).toEqual([

@@ -1,7 +1,7 @@
 import { mkdir, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
-import { undoneHistoryWarning } from '../../../../machines/backup/graph/rollbacks.ts';
+import { contradictedHistoryWarning, undoneHistoryWarning } from '../../../../machines/backup/graph/rollbacks.ts';
 import type { PinnedSnapshot } from '../../../../machines/facts.ts';
 import type { EtcdEndpoint, KeyValue } from '../../../../src/adapters/etcd/client/endpoint.ts';
 import { discardedEnds } from '../../../../src/adapters/etcd/e2d-keys/discarded-ends.ts';
@@ -202,6 +202,15 @@ test('S35: the receipt for an undone history gives up all writes since the rever
   expect(receipt.leftBehind).toBeNull();
   expect(text).toMatch(/kept .*revision 800.*of the history that a revert undid/);
   expect(text).toMatch(/discarded +all writes since that revert/);
+});
+
+test('S38: the receipt for one side of a dispute names no revert', async () => {
+  manager.expect({ from: 801, to: 880 });
+  manager.warn([contradictedHistoryWarning]);
+  await manager.begin(installed());
+  const { receipt, path } = (await manager.read('l1')) ?? expect.unreachable();
+  expect(receipt.leftBehind).toBeNull();
+  expect(renderReceipt(receipt, path)).toMatch(/discarded +all writes since that contradiction/);
 });
 
 test('S35: no other node names a range for an undone history', async () => {

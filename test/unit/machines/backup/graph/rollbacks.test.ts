@@ -2,6 +2,8 @@ import { expect, test } from 'vitest';
 import {
   isOfUndoneHistory,
   recentRollBack,
+  undoneBy,
+  undoneHistoryWarnings,
 } from '../../../../../machines/backup/graph/rollbacks.ts';
 import { planRetention } from '../../../../../machines/backup/retention.ts';
 import {
@@ -52,6 +54,15 @@ test.each([{ replaces: 'oak' }, { leftBehind: 'a1b2c3' }, { isByHand: true as co
 test('S35: only the snapshots before a rollback are of an undone history', () => {
   const entries = [abandoned, first, latest, restored];
   expect(entries.filter((one) => isOfUndoneHistory(one, entries))).toEqual([abandoned]);
+});
+
+test.each([
+  [true, 'revert'],
+  [false, 'contradiction'],
+])('S38: a dispute counts as a revert only with a sign of one: %s', (isRevert, event) => {
+  const contradiction = { snapshotId: abandoned.id, hasMajority: false, isRevert, isDisputed: true };
+  const since = { ...first, record: { ...first.record, contradiction } };
+  expect(undoneBy(undoneHistoryWarnings(abandoned, [abandoned, since]))).toBe(event);
 });
 
 test('a cluster that diverges from its stored changes also starts a new history', () => {
