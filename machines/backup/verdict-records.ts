@@ -51,9 +51,9 @@ export function settledDisputeKey(snapshotId: string): string {
 
 export function withSettlement(
   entry: SnapshotEntry,
-  objects: readonly { readonly key: string }[],
+  markers: readonly string[],
 ): SnapshotEntry {
   if (entry.kind !== 'e2d' || !entry.record.contradiction?.isDisputed) return entry;
   const wanted = settledDisputeKey(entry.record.contradiction.snapshotId);
-  return objects.some(({ key }) => key === wanted) ? { ...entry, isSettled: true } : entry;
+  return markers.includes(wanted) ? { ...entry, isSettled: true } : entry;
 }

@@ -212,4 +212,14 @@ export const disputeGuards: readonly Guard[] = [
       test: 'under a leader that is not damaged',
     },
   },
+  {
+    id: 'S38-signed-markers',
+    rule: 'S38',
+    guard: 'with encryption, a verdict or a confirmation needs the key',
+    prevents: 'Anyone who can write to the bucket ends a dispute.',
+    file: 'src/cluster/backup/listing/signed-markers.ts',
+    find: 'signed(name, key) === object.key',
+    without: 'true',
+    caughtBy: { file: 'test/unit/cli/snapshot/confirmations.test.ts', test: 'has signed count' },
+  },
 ];

@@ -1,15 +1,16 @@
 import { isListedAsEncrypted } from '../../../machines/backup/encryption.ts';
-import { openDispute } from '../../../machines/backup/graph/open-dispute.ts';
+import { openDispute, snapshotsOfCluster } from '../../../machines/backup/graph/open-dispute.ts';
 import { nameOfRetiredKey } from '../../../machines/backup/key-change.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { takenAtMs } from '../../../machines/backup/snapshot-order.ts';
 import { largest } from '../../../machines/plain-data.ts';
 import { endOfHistory, pointArgument } from '../../../machines/suggested-command.ts';
-import { createMarker } from '../../adapters/object-stores/create-marker.ts';
-import type { Bounds, ObjectStore } from '../../adapters/object-stores/object-store.ts';
+import type { ObjectStore } from '../../adapters/object-stores/object-store.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { snapshotKeyError } from '../../base/errors/format-errors.ts';
 import { settleDispute } from '../../cluster/backup/disputes/verdict-store.ts';
 import { findEntry } from '../../cluster/backup/listing/find.ts';
+import { createSignedMarker, type Signer } from '../../cluster/backup/listing/signed-markers.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag, isOn, usageError } from '../own-flags.ts';
 import { inStore, printWarnings } from './session.ts';
@@ -17,7 +18,7 @@ import { inStore, printWarnings } from './session.ts';
 const confirmations = ['accept', 'retire-key'];
 const checks = ['all', 'restore', 'max-age', 'lineage'];
 
-interface ListedStore extends Bounds {
+interface ListedStore extends Signer {
   readonly objects: ObjectStore;
   readonly entries: readonly SnapshotEntry[];
 }
@@ -37,10 +38,10 @@ export function storeConfirmation(invocation: Invocation): Promise<number> {
   if (keyId !== undefined && !/^[0-9a-f]{16}$/.test(keyId))
     throw usageError('--retire-key takes the 16 hexadecimal digits that status shows.', invocation);
   const writing: Invocation = { ...invocation, command: { ...command, needsCurrentStore: true } };
-  return inStore(writing, async ({ snapshots: { catalogue }, signal }) => {
+  return inStore(writing, async ({ snapshots: { catalogue, keys }, signal }) => {
     const { entries, problems } = await catalogue.list({ signal });
     printWarnings(problems, invocation);
-    const store = { objects: catalogue.store.objects, entries, signal };
+    const store = { objects: catalogue.store.objects, entries, keys, signal };
     const sentence = await (keyId === undefined
       ? acceptHistory(commandFlag('accept', invocation) as string, store)
       : retireKey(keyId, store));
@@ -52,7 +53,7 @@ export function storeConfirmation(invocation: Invocation): Promise<number> {
 }
 
 /** S38: ends a dispute in favor of etcd's current data. */
-async function acceptHistory(id: string, { objects, entries, signal }: ListedStore) {
+async function acceptHistory(id: string, { objects, entries, ...signer }: ListedStore) {
   const entry = findEntry(entries, id);
   const dispute = entry.kind === 'e2d' ? openDispute(entries, entry.record.lineage) : undefined;
   if (dispute?.since.id !== entry.id) {
@@ -63,7 +64,8 @@ async function acceptHistory(id: string, { objects, entries, signal }: ListedSto
         : 'Its backup is not disputed, so there is nothing to accept.',
     });
   }
-  await settleDispute(objects, dispute, { signal });
+  requireKeyOf(snapshotsOfCluster(entries, dispute.since.record.lineage).slice(0, 1), signer);
+  await settleDispute(objects, dispute, signer);
   const earlier = pointArgument(endOfHistory(dispute.snapshotId));
   return (
     `Accepted the history that starts with ${entry.id}. Status shows this within a minute.\n` +
@@ -72,7 +74,7 @@ async function acceptHistory(id: string, { objects, entries, signal }: ListedSto
 }
 
 /** S34: confirms a change of the encryption key. */
-async function retireKey(keyId: string, { objects, entries, signal }: ListedStore) {
+async function retireKey(keyId: string, { objects, entries, ...signer }: ListedStore) {
   const ofKey = entries
     .filter(isListedAsEncrypted)
     .filter(({ record }) => record.encryptionKeyId === keyId);
@@ -83,9 +85,21 @@ async function retireKey(keyId: string, { objects, entries, signal }: ListedStor
     });
   }
   const name = nameOfRetiredKey({ keyId, upToMs: largest(ofKey.map(takenAtMs)) });
-  await createMarker(objects, name, { signal });
+  const retired = new Set<SnapshotEntry>(ofKey);
+  requireKeyOf(entries.filter((entry) => !retired.has(entry)), signer);
+  await createSignedMarker(objects, name, signer);
   return (
     `Retired key ${keyId}. Status shows this within a minute.\n` +
     `Snapshots that cannot be restored without it: ${ofKey.length}. They expire as usual.`
+  );
+}
+
+/** S34: the nodes that write these snapshots would ignore a confirmation without their key. */
+function requireKeyOf(snapshots: readonly SnapshotEntry[], { keys }: Signer): void {
+  const used = snapshots.filter(isListedAsEncrypted).map(({ record }) => record.encryptionKeyId);
+  if (used.length === 0 || keys.some(({ id }) => used.includes(id))) return;
+  throw snapshotKeyError(
+    `Cannot sign the confirmation: the backup is encrypted with key ${used[0]}, which this ` +
+      'command lacks.',
   );
 }

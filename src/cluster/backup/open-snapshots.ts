@@ -42,9 +42,11 @@ export async function openSnapshots(
   ]);
   const opened = await openStore(config.url, config.store);
   const store = { ...opened, objects: watch(opened.objects) };
+  // S34: anyone with the bucket's credentials can write a marker.
+  const signers = hasEncryptionKey({ config }) ? keys : [];
   return {
     config,
-    catalogue: new Catalogue(store, identityVerifierFor?.(store.objects.place)),
+    catalogue: new Catalogue(store, identityVerifierFor?.(store.objects.place), signers),
     keys,
     encryptionKey,
     close: () => store.objects.close(),

@@ -113,7 +113,7 @@ export class Review {
     const earlierEnd = await lastRevisionBefore(dispute, entries, source);
     if (end.verified.revision < earlierEnd && (await anyHasReached(asked, earlierEnd, signal)))
       return;
-    await settleDispute(source.objects, dispute, { signal });
+    await settleDispute(source.objects, dispute, source);
     onSettled();
   }
 }

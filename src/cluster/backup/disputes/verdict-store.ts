@@ -6,9 +6,9 @@ import {
   settledDisputeKey,
 } from '../../../../machines/backup/verdict-records.ts';
 import type { ClusterId, Member, MemberId } from '../../../../machines/facts.ts';
-import { createMarker } from '../../../adapters/object-stores/create-marker.ts';
 import type { Bounds, ObjectStore } from '../../../adapters/object-stores/object-store.ts';
 import type { Listing } from '../listing/read-catalogue.ts';
+import { createSignedMarker, type Signer } from '../listing/signed-markers.ts';
 import type { StoreView } from '../open-snapshots.ts';
 
 /** S38: the members that are known to be damaged. The backup store tells all other writers. */
@@ -45,8 +45,9 @@ export class MemberVerdicts {
       const last = this.#latest.find((v) => v.clusterId === clusterId && v.memberId === memberId);
       if ((last?.isDamaged ?? false) === isDamaged) continue;
       const verdict = { clusterId, memberId, isDamaged, number: (last?.number ?? 0) + 1 };
-      const { objects } = (await this.#open()).catalogue.store;
-      await createMarker(objects, memberVerdictKey(verdict), { signal });
+      const { catalogue, keys } = await this.#open();
+      const name = memberVerdictKey(verdict);
+      await createSignedMarker(catalogue.store.objects, name, { keys, signal });
       this.note({ verdicts: [verdict] });
     }
   }
@@ -56,7 +57,7 @@ export class MemberVerdicts {
 export function settleDispute(
   objects: ObjectStore,
   { snapshotId }: { readonly snapshotId: string },
-  bounds: Bounds,
+  signer: Signer,
 ): Promise<void> {
-  return createMarker(objects, settledDisputeKey(snapshotId), bounds);
+  return createSignedMarker(objects, settledDisputeKey(snapshotId), signer);
 }

@@ -36,6 +36,7 @@ import type {
 import { inParallel } from '../../../base/clock/in-parallel.ts';
 import { sanitize, truncateText } from '../../../base/errors/sanitize.ts';
 import type { SeenSnapshot } from '../../disk/machine-marker.ts';
+import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import { withLaterChanges } from '../change-log/segments/list-change-logs.ts';
 import { type BackupMeta, backupMetaSchema } from './backup-meta.ts';
 import { CachedObjectListing } from './cached-object-listing.ts';
@@ -57,6 +58,7 @@ import {
 import { ObjectReader, type ReadResult } from './object-reader.ts';
 import { listedShutdown } from './shutdown-log.ts';
 import { restoreTestSchema, snapshotRecordSchema } from './snapshot-record.ts';
+import { trustedMarkers } from './signed-markers.ts';
 import { STORE_MARKER_FILE, type StoreMarker, storeMarkerSchema } from './store-marker.ts';
 
 /** The content of a backup store at the time of listing. */
@@ -159,12 +161,17 @@ export class Catalogue {
   readonly #uploadMarkers: ObjectReader<UploadMarker>;
   readonly #storeMarkers: ObjectReader<StoreMarker>;
   readonly #verifyIdentity: VerifyStoreIdentity;
+  readonly #signers: readonly SnapshotKey[];
   readonly #cachedListing: CachedObjectListing;
   /** The marker at the last check. Undefined before the first check, and after a rejection. */
   #acceptedMark: Listing['mark'] | undefined;
 
-  /** Listings, and writes to a directory, fail if `verifyIdentity` rejects the backup store. */
-  constructor(store: OpenStore, verifyIdentity?: VerifyStoreIdentity) {
+  /**
+   * Listings, and writes to a directory, fail if `verifyIdentity` rejects the backup store. With
+   * `signers`, listings leave out the verdicts and confirmations that none of them has signed.
+   */
+  constructor(store: OpenStore, verifyIdentity?: VerifyStoreIdentity, signers: readonly SnapshotKey[] = []) {
+    this.#signers = signers;
     const check = (bounds: Bounds) => this.#requireSameStore(bounds);
     this.store =
       store.canBeUnmounted && verifyIdentity !== undefined
@@ -202,8 +209,9 @@ export class Catalogue {
       (directory, workerSignal) => this.#readDirectory(directory, { signal: workerSignal }),
       { atMost: READ_CONCURRENCY, signal },
     );
+    const markers = trustedMarkers(objects, this.#signers);
     const entries = readings.flatMap(({ entry }) =>
-      entry ? [withSettlement(entry, objects)] : [],
+      entry ? [withSettlement(entry, markers)] : [],
     );
     if (single !== null) {
       const { name: id, sizeBytes: storedBytes, modifiedAt } = single;
@@ -211,8 +219,8 @@ export class Catalogue {
       entries.push({ kind: 'single', id, takenAt, storedBytes });
     }
     const alive = objects.flatMap(({ key }) => parseAliveRecordKey(key) ?? []);
-    const retiredKeys = objects.flatMap(({ key }) => parseRetiredKeyName(key) ?? []);
-    const verdicts = objects.flatMap(({ key }) => parseMemberVerdictKey(key) ?? []);
+    const retiredKeys = markers.flatMap((name) => parseRetiredKeyName(name) ?? []);
+    const verdicts = markers.flatMap((name) => parseMemberVerdictKey(name) ?? []);
     const forkMarkers = objects.flatMap(({ key }) => (key.startsWith(forkMarkerPrefix) ? key : []));
     const testMarkers = objects.flatMap(({ key }) => parseTestMarkerKey(key) ?? []);
     const ordered = withAliveRecords(sortSnapshots(entries), alive, (lineage) =>

@@ -138,7 +138,7 @@ export async function takeAndUploadSnapshot(
   else if (contradiction) {
     onProblem(`Most members contradict the backup, so ${record.id} starts a new history (S38).`);
     const dispute = openDispute(seen.entries, compared.lineage);
-    if (dispute) await settleDispute(objects, dispute, { signal });
+    if (dispute) await settleDispute(objects, dispute, { keys: snapshots.keys, signal });
   } else if (isNewHistory || wasRolledBack(past, record)) onProblem(rollbackMessage(past, record));
   return record;
 }

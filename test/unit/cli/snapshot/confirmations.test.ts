@@ -1,9 +1,16 @@
 import { existsSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { settledDisputeKey } from '../../../../machines/backup/verdict-records.ts';
+import { openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
+import { nameOfRetiredKey } from '../../../../machines/backup/key-change.ts';
+import { memberVerdictKey, settledDisputeKey } from '../../../../machines/backup/verdict-records.ts';
+import { MemberVerdicts } from '../../../../src/cluster/backup/disputes/verdict-store.ts';
+import { keyFromFile } from '../../../../src/cluster/backup/formats/snapshot-key.ts';
+import { openSnapshots } from '../../../../src/cluster/backup/open-snapshots.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+import { load } from '../../base/config/machine.ts';
 import { storeOf, taken } from './stored-history.ts';
 
 test('S38: --accept settles a dispute only with the snapshot that starts it', async () => {
@@ -26,4 +33,45 @@ test('S38: --accept settles a dispute only with the snapshot that starts it', as
   expect(isSettled()).toBe(false);
   expect((await accept(since.id)).out).toContain(`${before.id}@latest`);
   expect(isSettled()).toBe(true);
+});
+
+test('S34, S38: with encryption, only markers that the key has signed count', async ({ signal }) => {
+  const keyFile = join(temporaryDirectory('key'), 'backup.key');
+  await writeFile(keyFile, Buffer.alloc(32, 1), { mode: 0o600 });
+  const oldKeyId = 'a'.repeat(16);
+  const before = { ...taken(0, 'oak', 10), encryptionKeyId: oldKeyId };
+  const since = {
+    ...taken(60, 'oak', 20),
+    ordinal: 1,
+    contradiction: { snapshotId: before.id, hasMajority: false, isRevert: false, isDisputed: true },
+    encryptionKeyId: (await keyFromFile(keyFile)).id,
+  };
+  const store = await storeOf([before, {}], [since, {}]);
+  onTestFinished(() => rm(store, { recursive: true }));
+  const flags = { 'snapshot-backup-url': `file://${store}`, 'snapshot-encryption-key-file': keyFile };
+  const node = await openSnapshots((await load({ flags })).snapshots);
+  onTestFinished(() => node.close());
+  const counted = async () => {
+    const { entries, verdicts, retiredKeys } = await node.catalogue.list({ signal });
+    return [!openDispute(entries, 'oak'), verdicts !== undefined, retiredKeys !== undefined];
+  };
+  const verdict = { clusterId: 'c1', memberId: 'b', number: 1, isDamaged: true };
+  const forged = [
+    settledDisputeKey(before.id),
+    memberVerdictKey(verdict),
+    nameOfRetiredKey({ keyId: oldKeyId, upToMs: 1 }),
+  ].flatMap((name) => [name, `${name}.hmac-${'0'.repeat(32)}`]);
+  for (const path of forged.map((name) => join(store, name))) {
+    await mkdir(dirname(path), { recursive: true });
+    await writeFile(path, '{}');
+  }
+  expect(await counted()).toEqual([false, false, false]);
+
+  const verify = ['snapshot', 'verify', '--snapshot-backup-url', `file://${store}`];
+  for (const args of [[...verify, '--accept', since.id], [...verify, '--retire-key', oldKeyId]]) {
+    expect((await callE2d(...args)).err).toContain('Cannot sign the confirmation');
+    expect((await callE2d(...args, '--snapshot-decryption-key-file', keyFile)).exit).toBe(0);
+  }
+  await new MemberVerdicts(async () => node).record(['b'], { ...verdict, signal });
+  expect(await counted()).toEqual([true, true, true]);
 });

@@ -310,7 +310,7 @@ test('S38: both histories are kept until an operator accepts the new one', async
   const request = { lineage: 'oak', policy, chained, nowMs: Date.now() };
   const prunedLogs = async () => planRetention({ ...request, entries: await entries() }).unchained;
   expect(await prunedLogs()).toEqual([]);
-  await settleDispute(objects, { snapshotId }, { signal });
+  await settleDispute(objects, { snapshotId }, { keys: [], signal });
   expect(await prunedLogs()).toEqual([snapshotId]);
   expect(await outcome()).toEqual({ ...disputed, asks: false });
 });
