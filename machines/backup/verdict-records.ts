@@ -49,10 +49,7 @@ export function settledDisputeKey(snapshotId: string): string {
   return `${settledDirectory}${snapshotId}`;
 }
 
-export function withSettlement(
-  entry: SnapshotEntry,
-  markers: readonly string[],
-): SnapshotEntry {
+export function withSettlement(entry: SnapshotEntry, markers: readonly string[]): SnapshotEntry {
   if (entry.kind !== 'e2d' || !entry.record.contradiction?.isDisputed) return entry;
   const wanted = settledDisputeKey(entry.record.contradiction.snapshotId);
   return markers.includes(wanted) ? { ...entry, isSettled: true } : entry;

@@ -13,8 +13,8 @@ export const undoneRestoreGuards: readonly Guard[] = [
     guard: 'a refused rollback record is written later',
     prevents: 'A total loss brings the discarded writes back.',
     file: 'src/cluster/backup/manager.ts',
-    find: 'this.#rollbacks.noteQuorum(lineage, restored);',
-    without: '',
+    find: 'this.#rollbacks.noteQuorum(lineage, restored)',
+    without: '{}',
     caughtBy: {
       file: 'test/unit/tools/simulation/abandoned-rollback.test.ts',
       test: 'is written after quorum',

@@ -86,7 +86,10 @@ async function retireKey(keyId: string, { objects, entries, ...signer }: ListedS
   }
   const name = nameOfRetiredKey({ keyId, upToMs: largest(ofKey.map(takenAtMs)) });
   const retired = new Set<SnapshotEntry>(ofKey);
-  requireKeyOf(entries.filter((entry) => !retired.has(entry)), signer);
+  requireKeyOf(
+    entries.filter((entry) => !retired.has(entry)),
+    signer,
+  );
   await createSignedMarker(objects, name, signer);
   return (
     `Retired key ${keyId}. Status shows this within a minute.\n` +

@@ -175,8 +175,8 @@ function observationGauges(report: StatusReport): readonly Gauge[] {
     {
       name: 'e2d_member_problem',
       help: 'Why no stop may rely on a member that responds: behind, not-applying, missing-files, wrong-peer-url or damaged.',
-      samples: [...members, ...damaged.map((name) => ({ name, problem: 'damaged' }))].flatMap(({ name, problem }) =>
-        problem ? [{ labels: { member: name, problem }, value: 1 }] : [],
+      samples: [...members, ...damaged.map((name) => ({ name, problem: 'damaged' }))].flatMap(
+        ({ name, problem }) => (problem ? [{ labels: { member: name, problem }, value: 1 }] : []),
       ),
     },
     {

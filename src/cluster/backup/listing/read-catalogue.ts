@@ -36,8 +36,8 @@ import type {
 import { inParallel } from '../../../base/clock/in-parallel.ts';
 import { sanitize, truncateText } from '../../../base/errors/sanitize.ts';
 import type { SeenSnapshot } from '../../disk/machine-marker.ts';
-import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import { withLaterChanges } from '../change-log/segments/list-change-logs.ts';
+import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import { type BackupMeta, backupMetaSchema } from './backup-meta.ts';
 import { CachedObjectListing } from './cached-object-listing.ts';
 import { withCheckedWrites } from './checked-writes.ts';
@@ -57,8 +57,8 @@ import {
 } from './layout.ts';
 import { ObjectReader, type ReadResult } from './object-reader.ts';
 import { listedShutdown } from './shutdown-log.ts';
-import { restoreTestSchema, snapshotRecordSchema } from './snapshot-record.ts';
 import { trustedMarkers } from './signed-markers.ts';
+import { restoreTestSchema, snapshotRecordSchema } from './snapshot-record.ts';
 import { STORE_MARKER_FILE, type StoreMarker, storeMarkerSchema } from './store-marker.ts';
 
 /** The content of a backup store at the time of listing. */
@@ -170,7 +170,11 @@ export class Catalogue {
    * Listings, and writes to a directory, fail if `verifyIdentity` rejects the backup store. With
    * `signers`, listings leave out the verdicts and confirmations that none of them has signed.
    */
-  constructor(store: OpenStore, verifyIdentity?: VerifyStoreIdentity, signers: readonly SnapshotKey[] = []) {
+  constructor(
+    store: OpenStore,
+    verifyIdentity?: VerifyStoreIdentity,
+    signers: readonly SnapshotKey[] = [],
+  ) {
     this.#signers = signers;
     const check = (bounds: Bounds) => this.#requireSameStore(bounds);
     this.store =

@@ -33,7 +33,13 @@ export class StoreMemory {
   }
 
   async remember({ id, lineage, revision, isChosen, rollbackKey }: Remembered): Promise<void> {
-    const seen = { id, lineage, revision, ...(isChosen ? { isChosen } : {}), ...(rollbackKey && { rollbackKey }) };
+    const seen = {
+      id,
+      lineage,
+      revision,
+      ...(isChosen ? { isChosen } : {}),
+      ...(rollbackKey && { rollbackKey }),
+    };
     return rememberNewest(await this.#storeIdentity(), seen);
   }
 

@@ -4,7 +4,10 @@ import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
 import { nameOfRetiredKey } from '../../../../machines/backup/key-change.ts';
-import { memberVerdictKey, settledDisputeKey } from '../../../../machines/backup/verdict-records.ts';
+import {
+  memberVerdictKey,
+  settledDisputeKey,
+} from '../../../../machines/backup/verdict-records.ts';
 import { MemberVerdicts } from '../../../../src/cluster/backup/disputes/verdict-store.ts';
 import { keyFromFile } from '../../../../src/cluster/backup/formats/snapshot-key.ts';
 import { openSnapshots } from '../../../../src/cluster/backup/open-snapshots.ts';
@@ -35,7 +38,9 @@ test('S38: --accept settles a dispute only with the snapshot that starts it', as
   expect(isSettled()).toBe(true);
 });
 
-test('S34, S38: with encryption, only markers that the key has signed count', async ({ signal }) => {
+test('S34, S38: with encryption, only markers that the key has signed count', async ({
+  signal,
+}) => {
   const keyFile = join(temporaryDirectory('key'), 'backup.key');
   await writeFile(keyFile, Buffer.alloc(32, 1), { mode: 0o600 });
   const oldKeyId = 'a'.repeat(16);
@@ -48,7 +53,10 @@ test('S34, S38: with encryption, only markers that the key has signed count', as
   };
   const store = await storeOf([before, {}], [since, {}]);
   onTestFinished(() => rm(store, { recursive: true }));
-  const flags = { 'snapshot-backup-url': `file://${store}`, 'snapshot-encryption-key-file': keyFile };
+  const flags = {
+    'snapshot-backup-url': `file://${store}`,
+    'snapshot-encryption-key-file': keyFile,
+  };
   const node = await openSnapshots((await load({ flags })).snapshots);
   onTestFinished(() => node.close());
   const counted = async () => {
@@ -68,7 +76,10 @@ test('S34, S38: with encryption, only markers that the key has signed count', as
   expect(await counted()).toEqual([false, false, false]);
 
   const verify = ['snapshot', 'verify', '--snapshot-backup-url', `file://${store}`];
-  for (const args of [[...verify, '--accept', since.id], [...verify, '--retire-key', oldKeyId]]) {
+  for (const args of [
+    [...verify, '--accept', since.id],
+    [...verify, '--retire-key', oldKeyId],
+  ]) {
     expect((await callE2d(...args)).err).toContain('Cannot sign the confirmation');
     expect((await callE2d(...args, '--snapshot-decryption-key-file', keyFile)).exit).toBe(0);
   }

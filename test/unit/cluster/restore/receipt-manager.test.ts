@@ -1,7 +1,10 @@
 import { mkdir, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
-import { contradictedHistoryWarning, undoneHistoryWarning } from '../../../../machines/backup/graph/rollbacks.ts';
+import {
+  contradictedHistoryWarning,
+  undoneHistoryWarning,
+} from '../../../../machines/backup/graph/rollbacks.ts';
 import type { PinnedSnapshot } from '../../../../machines/facts.ts';
 import type { EtcdEndpoint, KeyValue } from '../../../../src/adapters/etcd/client/endpoint.ts';
 import { discardedEnds } from '../../../../src/adapters/etcd/e2d-keys/discarded-ends.ts';

@@ -103,38 +103,41 @@ test('S35: the recorded rollback makes a second loss ask, and the offered comman
   expect(stored.violations).toEqual([]);
 });
 
-test.each([false, true])('S35: a record that the backup store refused is written after quorum (restart: %s)', async (restarts) => {
-  const { run, write } = await continuousBackupWorld();
-  const [wanted] = [await write(1), await write(2)];
-  const [[machine], store] = [run.world.machines, storeOf(run.world)];
-  const take = vi.spyOn(StoreManager.prototype, 'take');
-  onTestFinished(() => take.mockRestore());
-  const list = vi.spyOn(Catalogue.prototype, 'list');
-  onTestFinished(() => list.mockRestore());
-  const recorded = () => list.mock.settledResults.findLast(({ value }) => value)?.value.rollbacks;
-  const { recordRollback } = StoreManager.prototype;
-  const record = vi.spyOn(StoreManager.prototype, 'recordRollback');
-  onTestFinished(() => record.mockRestore());
-  record.mockImplementation(function (this: StoreManager, ...args) {
-    store.isFull = true;
-    take.mockRejectedValue(new Error('The first snapshot takes long.'));
-    return recordRollback.apply(this, args);
-  });
-  const { lineage } = machine.identity;
-  const order = {
-    kind: 'goBack',
-    snapshotId: `${store.snapshots[0].id}@${wanted}`,
-    lineage,
-  } as const;
-  machine.e2dProcess.node.driver.send({ type: 'operator.restore.requested', order });
-  await run.pass(40_000);
-  expect(machine.identity.lineage).not.toBe(lineage);
-  expect(recorded()).toBeUndefined();
-  if (restarts) {
-    machine.powerOff()();
-    await run.pass(20_000);
-  }
-  store.isFull = false;
-  await run.pass(15_000);
-  expect(recorded()).toMatchObject([{ replaces: lineage, revision: wanted }]);
-});
+test.each([false, true])(
+  'S35: a record that the backup store refused is written after quorum (restart: %s)',
+  async (restarts) => {
+    const { run, write } = await continuousBackupWorld();
+    const [wanted] = [await write(1), await write(2)];
+    const [[machine], store] = [run.world.machines, storeOf(run.world)];
+    const take = vi.spyOn(StoreManager.prototype, 'take');
+    onTestFinished(() => take.mockRestore());
+    const list = vi.spyOn(Catalogue.prototype, 'list');
+    onTestFinished(() => list.mockRestore());
+    const recorded = () => list.mock.settledResults.findLast(({ value }) => value)?.value.rollbacks;
+    const { recordRollback } = StoreManager.prototype;
+    const record = vi.spyOn(StoreManager.prototype, 'recordRollback');
+    onTestFinished(() => record.mockRestore());
+    record.mockImplementation(function (this: StoreManager, ...args) {
+      store.isFull = true;
+      take.mockRejectedValue(new Error('The first snapshot takes long.'));
+      return recordRollback.apply(this, args);
+    });
+    const { lineage } = machine.identity;
+    const order = {
+      kind: 'goBack',
+      snapshotId: `${store.snapshots[0].id}@${wanted}`,
+      lineage,
+    } as const;
+    machine.e2dProcess.node.driver.send({ type: 'operator.restore.requested', order });
+    await run.pass(40_000);
+    expect(machine.identity.lineage).not.toBe(lineage);
+    expect(recorded()).toBeUndefined();
+    if (restarts) {
+      machine.powerOff()();
+      await run.pass(20_000);
+    }
+    store.isFull = false;
+    await run.pass(15_000);
+    expect(recorded()).toMatchObject([{ replaces: lineage, revision: wanted }]);
+  },
+);

@@ -35,6 +35,9 @@ test('S38: a restart warns of a damaged member', async ({ signal }) => {
   const report = { members: [], snapshots: { health: { damagedMembers: ['b'] } } } as never;
   const request = { before, after: { ...before, wantedSettings: { flags: {} } } };
   expect(await checkRestarts(request, { own, endpoints, report, signal }, async () => [])).toEqual([
-    expect.objectContaining({ severity: 'warning', cause: expect.stringContaining('b is damaged') }),
+    expect.objectContaining({
+      severity: 'warning',
+      cause: expect.stringContaining('b is damaged'),
+    }),
   ]);
 });

@@ -60,7 +60,12 @@ test.each([
   [true, 'revert'],
   [false, 'contradiction'],
 ])('S38: a dispute counts as a revert only with a sign of one: %s', (isRevert, event) => {
-  const contradiction = { snapshotId: abandoned.id, hasMajority: false, isRevert, isDisputed: true };
+  const contradiction = {
+    snapshotId: abandoned.id,
+    hasMajority: false,
+    isRevert,
+    isDisputed: true,
+  };
   const since = { ...first, record: { ...first.record, contradiction } };
   expect(undoneBy(undoneHistoryWarnings(abandoned, [abandoned, since]))).toBe(event);
 });
