@@ -1,6 +1,6 @@
-import { openDispute } from '../graph/open-dispute.ts';
+import { openDispute, snapshotsOfCluster } from '../graph/open-dispute.ts';
 import { restorePointName } from '../snapshot-id.ts';
-import type { E2dEntry } from '../snapshot-order.ts';
+import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
 import { pointsOf, refusePoint } from './refusals.ts';
 import type { Outcome, Refusal, RestorePlan, RestorePoint, StoreContents } from './types.ts';
 
@@ -29,6 +29,22 @@ export function unlessDisputed(
   ].join(' ');
   const points = dispute.hasMajority ? [...current, ...earlier] : [...earlier, ...current];
   return refusePoint('forked', { point: 'the latest revision', why }, points);
+}
+
+/** S38: a time, a revision or an ID can select the disputed history without the operator knowing. */
+export function withDisputeWarning(outcome: Outcome, { entries }: StoreContents): Outcome {
+  if (outcome.kind !== 'plan' || !isE2dEntry(outcome.entry)) return outcome;
+  const { entry } = outcome;
+  const dispute = openDispute(entries, entry.record.lineage);
+  if (dispute === undefined) return outcome;
+  // The snapshots of a cluster are sorted newest first.
+  const snapshots = snapshotsOfCluster(entries, entry.record.lineage).map(({ id }) => id);
+  const earlier = snapshots.indexOf(dispute.snapshotId);
+  if (earlier !== -1 && snapshots.indexOf(entry.id) >= earlier) return outcome;
+  const warning =
+    `This point is in a disputed history, and may have damaged values (S38). ` +
+    `${dispute.snapshotId}@latest has the earlier backup's data.`;
+  return { ...outcome, warnings: [...outcome.warnings, warning] };
 }
 
 function endsOf(outcome: RestorePlan | Refusal): readonly RestorePoint[] {

@@ -26,6 +26,7 @@ import { describePointInTime } from '../point-in-time.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { restorePointName } from '../snapshot-id.ts';
 import { isE2dEntry } from '../snapshot-order.ts';
+import { withDisputeWarning } from './disputed.ts';
 import { planEndOfHistory, snapshotOnlyPlan } from './latest.ts';
 import { type Point, planPoint } from './point.ts';
 import { planLatestUnlessRolledBack } from './recorded-rollbacks.ts';
@@ -47,6 +48,14 @@ import type {
  * nearest restorable points, or the part of the store to read before asking again.
  */
 export function planRestore(
+  contents: StoreContents,
+  request: RestoreRequest,
+  requester: Requester,
+): Outcome {
+  return withDisputeWarning(planRequest(contents, request, requester), contents);
+}
+
+function planRequest(
   contents: StoreContents,
   request: RestoreRequest,
   requester: Requester,
