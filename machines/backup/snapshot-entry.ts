@@ -31,7 +31,7 @@ export type SnapshotEntry = {
        */
       readonly end?: 'takenOver' | 'retired';
       /** S38: the dispute that it started is over. */
-      readonly isSettled?: true;
+      readonly isSettled?: boolean;
     }
   /** Written by etcd-manager. Its lineage, revision and hash are not known in advance. */
   | { readonly kind: 'etcd-manager'; readonly etcdVersion: string }

@@ -55,7 +55,9 @@ export function storeConfirmation(invocation: Invocation): Promise<number> {
 /** S38: ends a dispute in favor of etcd's current data. */
 async function acceptHistory(id: string, { objects, entries, ...signer }: ListedStore) {
   const entry = findEntry(entries, id);
-  const dispute = entry.kind === 'e2d' ? openDispute(entries, entry.record.lineage) : undefined;
+  // S28: this command may count a marker that the nodes ignore, because it is not signed.
+  const reopened = entries.map((one) => (one === entry ? { ...one, isSettled: false } : one));
+  const dispute = entry.kind === 'e2d' ? openDispute(reopened, entry.record.lineage) : undefined;
   if (dispute?.since.id !== entry.id) {
     throw new E2dError(`Snapshot ${entry.id} does not start a disputed history.`, {
       code: 'E2D_SNAPSHOT_UNKNOWN',

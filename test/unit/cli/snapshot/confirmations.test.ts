@@ -53,11 +53,9 @@ test('S34, S38: with encryption, only markers that the key has signed count', as
   };
   const store = await storeOf([before, {}], [since, {}]);
   onTestFinished(() => rm(store, { recursive: true }));
-  const flags = {
-    'snapshot-backup-url': `file://${store}`,
-    'snapshot-encryption-key-file': keyFile,
-  };
-  const node = await openSnapshots((await load({ flags })).snapshots);
+  const { snapshots } = await load({ flags: { 'snapshot-backup-url': `file://${store}` } });
+  const key = { kind: 'key-file', path: keyFile } as const;
+  const node = await openSnapshots({ ...snapshots, encryptionKeyFile: key, readKeyFiles: [key] });
   onTestFinished(() => node.close());
   const counted = async () => {
     const { entries, verdicts, retiredKeys } = await node.catalogue.list({ signal });
