@@ -68,18 +68,21 @@ export function snapshotsWithTests(
 /**
  * S6: returns the lineage whose end the next snapshot is compared with. For the first snapshot of a
  * lineage that wants to join a series, that is the series' last one. S38: for any other first
- * snapshot, it is the last lineage that backed up this cluster at one of these endpoints.
+ * snapshot, it is the last lineage of this cluster that the writer has `refuted`, or that was backed
+ * up at one of these endpoints.
  */
 export function lineageBefore(
   entries: readonly SnapshotEntry[],
   lineage: string,
   source: Pick<OriginInSeries, 'clusterId' | 'endpoints' | 'series'> | undefined,
+  refuted?: string,
 ): string {
   if (source === undefined || hasLineage(entries, lineage)) return lineage;
-  const last = externalLineages(entries).find(({ newest, clusterId, endpoints }) =>
+  const last = externalLineages(entries).find(({ name, newest, clusterId, endpoints }) =>
     source.series
       ? seriesOf(newest).name === source.series.name
-      : clusterId === source.clusterId && endpoints.some((url) => source.endpoints.includes(url)),
+      : clusterId === source.clusterId &&
+        (name === refuted || endpoints.some((url) => source.endpoints.includes(url))),
   );
   return last?.name ?? lineage;
 }

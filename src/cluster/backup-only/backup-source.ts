@@ -98,6 +98,7 @@ export class BackupSource {
   readonly #resumePoint: ResumePointWriter;
   /** The latest lineage that is known to have a snapshot. */
   #storedLineage: string | null = null;
+  #refutedLineage: string | undefined;
   #awaited: 'store' | 'etcd' = 'store';
 
   constructor(deps: SourceDeps) {
@@ -435,6 +436,7 @@ export class BackupSource {
     const compare = (signal: AbortSignal) => backup.compare({ lineage, endpoint }, signal);
     const { lost } = endpoint;
     const check = isNew ? null : new HistoryCheck({ lineage, compare, lost, clock, log });
+    if (this.#current?.check?.doubt) this.#refutedLineage = this.#current.lineage;
     this.#current = { ...source, lineage, series, run, check };
     return this.#current;
   }
@@ -449,6 +451,7 @@ export class BackupSource {
       lineage,
       endpoint,
       external,
+      refutedLineage: this.#refutedLineage,
       beforeSaving,
       ...checked,
     } satisfies Partial<SnapshotRequest>;

@@ -99,6 +99,8 @@ export interface SnapshotRequest
   readonly external?: Pick<ExternalOrigin, 'clusterId' | 'endpoints'> & {
     readonly series?: Series;
   };
+  /** S38: the last lineage that `e2d backup` tried to continue, and could not confirm. */
+  readonly refutedLineage?: string | undefined;
 }
 
 export interface RunsHost {

@@ -32,7 +32,14 @@ import { storeSnapshot } from './store-snapshot.ts';
 export interface TakeRequest
   extends Pick<
     SnapshotRequest,
-    'trigger' | 'lineage' | 'requiredSize' | 'endpoint' | 'machines' | 'external' | 'gossipLabel'
+    | 'trigger'
+    | 'lineage'
+    | 'requiredSize'
+    | 'endpoint'
+    | 'machines'
+    | 'external'
+    | 'refutedLineage'
+    | 'gossipLabel'
   > {
   readonly clock: Pick<Clock, 'wallTime'>;
   readonly environment?: SaveEnvironment | undefined;
@@ -64,7 +71,8 @@ export async function takeAndUploadSnapshot(
 ): Promise<SnapshotRecord> {
   const { config, encryptionKey } = snapshots;
   const { endpoint, lineage, clock, signal, onProblem, seen, external } = request;
-  const compared = { ...request, lineage: lineageBefore(seen.entries, lineage, external) };
+  const before = lineageBefore(seen.entries, lineage, external, request.refutedLineage);
+  const compared = { ...request, lineage: before };
   const { storedEnd, ...changes } = await lastStoredChanges(snapshots, compared);
   const past = { ...storedLineageState(seen, lineage), ...changes };
   const cluster = await checkedClusterRecord(request);

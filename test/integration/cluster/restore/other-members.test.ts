@@ -95,6 +95,26 @@ test('S38: e2d backup asks the members that its damaged endpoint lists, once it 
   expect(await late.backup.hasStored(last)).toBe(lineage);
 });
 
+test('S38: e2d backup notices damage after a restart with another endpoint', async () => {
+  const cluster = new TestCluster({ size: 1 });
+  onTestFinished(() => cluster.destroy());
+  const node = cluster.node(0);
+  await startPlainEtcd(cluster, node, binDir);
+  await cluster.isHealthy();
+  const revision = await put(node, '1000');
+  const { backup, flags, latest } = backUp(node);
+  const lineage = await backup.hasStored(revision);
+  await backup.end();
+  await damageValue(node.dataDir, '<<1000>>', '<<9000>>');
+
+  openAdvertisedPort(node);
+  const endpoint = `http://${node.host}:${advertisedPort}`;
+  const restarted = new BackupProcess(['--etcd-endpoints', endpoint, ...flags]);
+  onTestFinished(() => restarted.destroy());
+  await restarted.hasStored(revision, { notIn: lineage });
+  expect(await latest(), restarted.log).toContain('the backup is disputed');
+});
+
 /** Copies the data and e2d's marker files, as a snapshot of a virtual machine does. */
 async function copyMachine({ dataDir }: TestNode, from: string, to: string): Promise<void> {
   for (const path of [dataDir, join(dirname(dataDir), 'machine')]) {
