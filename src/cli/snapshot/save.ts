@@ -35,6 +35,7 @@ import { byteProgress } from '../output/byte-progress.ts';
 import { commandFlag, helpOf, isOn } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { isStoreOfNode } from './choose-store.ts';
+import { intactMember } from './intact-member.ts';
 import { printWarnings, withStore } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
@@ -45,8 +46,13 @@ export async function run(invocation: Invocation): Promise<number> {
     const stateDir = await stateDirOfBackup(context);
     if (stateDir !== null) return saveThroughBackup(stateDir, context);
     return withOwnCluster(invocation, session, async (cluster, node) => {
-      if (wanted.output !== undefined) return saveIntoFile(cluster.own, wanted.output, context);
-      return saveIntoStore(cluster, (await node()).report, context);
+      const { report } = await node();
+      if ((wanted.output ?? wanted.to) === undefined)
+        return saveIntoStore(cluster, report, context);
+      const warn = (message: string) => printWarnings([message], invocation);
+      const own = await intactMember(cluster, report, { signal: session.signal, warn });
+      if (wanted.output !== undefined) return saveIntoFile(own, wanted.output, context);
+      return saveIntoStore({ own, endpoints: cluster.endpoints }, report, context);
     });
   });
 }
@@ -152,7 +158,7 @@ function readersCheckOf(report: StatusReport | null, newest: SnapshotRecord | un
 }
 
 async function saveIntoStore(
-  { own: etcd, endpoints }: EtcdCluster,
+  { own: etcd, endpoints }: Pick<EtcdCluster, 'own' | 'endpoints'>,
   report: StatusReport | null,
   { invocation, session, wanted: { to } }: SaveContext,
 ): Promise<number> {
