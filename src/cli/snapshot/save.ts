@@ -202,6 +202,8 @@ async function saveIntoStore(
         onProgress: (update) => progress.show(toTaskProgress(update)),
       });
     const record = await arbiter.withIntactMember(etcd, signal, take).finally(() => progress.end());
+    if (to !== undefined && record.contradiction?.isDisputed)
+      onProblem('Add --snapshot-backup-url to that command, with the URL that you passed to --to.');
     if (openDispute(seen.entries, cluster.lineage) === undefined) {
       for (const member of arbiter.verdicts.damagedAmong(record.clusterId ?? null, record.members))
         onProblem(damageWarning(memberName(member)));

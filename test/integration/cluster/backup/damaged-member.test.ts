@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { BackupHealthReport } from '../../../../machines/status-report.ts';
@@ -58,6 +59,8 @@ async function succeeds(node: TestNode, ...args: string[]): Promise<string> {
   return stdout + stderr;
 }
 
+const acceptedIn = (warning: string) => /--accept ([^\s"]+)/.exec(warning)?.[1] ?? '';
+
 const keysOn = async (node: TestNode) => Object.fromEntries(await clientPairs(node.endpoint));
 
 test('S38: one damaged member of three never spoils the backup', async () => {
@@ -87,22 +90,19 @@ test('S38: one damaged member of three never spoils the backup', async () => {
   await succeeds(follower, 'snapshot', 'save', '--to', url);
   const warning = await succeeds(leader, 'snapshot', 'save', '--to', url);
   expect(warning).toContain('most members contradict the earlier backup');
+  expect(warning).toContain('Add --snapshot-backup-url');
   expect(warning).not.toContain('node replace');
-  const output = [
-    '--output',
-    join(cluster.directory, 'export.db'),
-    '--data-dir',
-    cluster.directory,
-  ];
-  const refused = await callE2d(
-    'snapshot',
-    'get',
-    'latest',
-    '--snapshot-backup-url',
-    url,
-    ...output,
-  );
-  expect(refused.err).toContain('the backup is disputed');
+  const inSecondStore = (...args: string[]) =>
+    callE2d('snapshot', ...args, '--snapshot-backup-url', url);
+  const file = join(cluster.directory, 'export.db');
+  const exportLatest = () =>
+    inSecondStore('get', 'latest', '--output', file, '--data-dir', cluster.directory);
+  expect((await exportLatest()).err).toContain('the backup is disputed');
+  const accepted = await inSecondStore('verify', '--accept', acceptedIn(warning));
+  expect(accepted.exit, warning + accepted.err).toBe(0);
+  expect(await exportLatest()).toMatchObject({ exit: 0 });
+  const exported = await readFile(file, 'latin1');
+  expect([correct, wrong].filter((value) => exported.includes(value))).toEqual([correct]);
 
   await succeeds(leader, 'node', 'replace', `${follower.name}`, '--yes', '--wait');
   await cluster.isHealthy();
@@ -114,6 +114,14 @@ test('S38: one damaged member of three never spoils the backup', async () => {
   await succeeds(leader, 'switchover', '--to', `${other.name}`);
   await expectNamed(other);
   await write('under the damaged leader');
+
+  // A node that has lost its disk must not copy that leader.
+  await follower.killBoth();
+  await follower.loseDisk();
+  follower.start();
+  await cluster.isHealthy();
+  expect((await cluster.leader()).name).not.toBe(other.name);
+  await write('after the join');
   await loseAllDisks();
   await cluster.isHealthy();
   for (const node of cluster.nodes) expect(await keysOn(node)).toEqual(written);
@@ -159,8 +167,7 @@ test('S28, S38: damage on a single node starts a dispute, which an operator ends
   expect(await keysOn(node)).toEqual(before);
   expect((await write('after the restore')).warnings.join()).not.toContain('S38');
 
-  const [, id = ''] = /snapshot verify --accept ([^\s"]+)/.exec(await loseDiskInDispute()) ?? [];
-  await succeeds(node, 'snapshot', 'verify', '--accept', id);
+  await succeeds(node, 'snapshot', 'verify', '--accept', acceptedIn(await loseDiskInDispute()));
   await cluster.isHealthy();
   expect(await keysOn(node)).toEqual({ ...written, balance: wrong });
 });
