@@ -21,6 +21,19 @@ export const undoneRestoreGuards: readonly Guard[] = [
     },
   },
   {
+    id: 'S35-rollback-recalled',
+    rule: 'S35',
+    guard: 'a refused rollback record is still written after a restart',
+    prevents: 'A total loss brings the discarded writes back.',
+    file: 'src/cluster/backup/record-rollback.ts',
+    find: 'if (!this.#hasRecalled)',
+    without: 'if (false)',
+    caughtBy: {
+      file: 'test/unit/tools/simulation/abandoned-rollback.test.ts',
+      test: 'is written after quorum',
+    },
+  },
+  {
     id: 'S35-rollback-recorded',
     rule: 'S35',
     guard: 'a rollback is recorded in the backup store before it serves',
