@@ -1,7 +1,6 @@
 import type { Member } from '../facts.ts';
 import { isNodeOfMember, leaderStatus, memberName } from '../quorum.ts';
 import type { Refusal } from '../rules.ts';
-import { quotedCommand } from '../suggested-command.ts';
 import type { ClusterEvidence } from './evidence.ts';
 import { isAliveOrSuspect } from './liveness.ts';
 import { chooseNextLeader } from './switchover.ts';
@@ -25,9 +24,8 @@ export function replaceDamagedLeader({
   if (leader === undefined || intact.includes(leader)) return null;
   const to = chooseNextLeader({ members: intact, statuses }, leader.id);
   if (to !== undefined) return { kind: 'transfer', to };
-  const name = memberName(leader);
   const sentence =
-    `a new member would copy the damaged data of the leader, ${name}, and no intact voter ` +
-    `answers. Make one reachable, or run ${quotedCommand('switchover')} on ${name}`;
+    `a new member would copy the damaged data of the leader, ${memberName(leader)}, and no ` +
+    'intact voter answers. Make its client port reachable, or transfer leadership to it';
   return { kind: 'refused', refusal: { rule: 'S38', sentence } };
 }
