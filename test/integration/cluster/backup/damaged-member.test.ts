@@ -61,6 +61,11 @@ async function succeeds(node: TestNode, ...args: string[]): Promise<string> {
 
 const acceptedIn = (warning: string) => /--accept ([^\s"]+)/.exec(warning)?.[1] ?? '';
 
+async function valuesIn(file: string): Promise<string[]> {
+  const database = await readFile(file, 'latin1');
+  return [correct, wrong].filter((value) => database.includes(value));
+}
+
 const keysOn = async (node: TestNode) => Object.fromEntries(await clientPairs(node.endpoint));
 
 test('S38: one damaged member of three never spoils the backup', async () => {
@@ -78,6 +83,9 @@ test('S38: one damaged member of three never spoils the backup', async () => {
 
   // An operator takes a snapshot on a damaged follower.
   await damageValue(follower.dataDir, correct, wrong);
+  // Before that is known, another backup store gets its first snapshot from that member.
+  const url = `file://${join(cluster.directory, 'second-store')}`;
+  await succeeds(follower, 'snapshot', 'save', '--to', url);
   expect(await succeeds(follower, 'snapshot', 'save')).toContain(`${follower.name} is damaged`);
   await write('after the snapshot');
   await expectNamed(follower);
@@ -85,9 +93,10 @@ test('S38: one damaged member of three never spoils the backup', async () => {
   expect(shrink.stdout + shrink.stderr).toContain(`while the damaged ${follower.name} stays`);
   expect(shrink.code).not.toBe(0);
 
-  // Another backup store gets its first snapshot from that member.
-  const url = `file://${join(cluster.directory, 'second-store')}`;
-  await succeeds(follower, 'snapshot', 'save', '--to', url);
+  const copy = join(cluster.directory, 'copy.db');
+  expect(await succeeds(follower, 'snapshot', 'save', '--output', copy)).toContain('is damaged');
+  expect(await valuesIn(copy)).toEqual([correct]);
+
   const warning = await succeeds(leader, 'snapshot', 'save', '--to', url);
   expect(warning).toContain('most members contradict the earlier backup');
   expect(warning).toContain('Add --snapshot-backup-url');
@@ -101,8 +110,7 @@ test('S38: one damaged member of three never spoils the backup', async () => {
   const accepted = await inSecondStore('verify', '--accept', acceptedIn(warning));
   expect(accepted.exit, warning + accepted.err).toBe(0);
   expect(await exportLatest()).toMatchObject({ exit: 0 });
-  const exported = await readFile(file, 'latin1');
-  expect([correct, wrong].filter((value) => exported.includes(value))).toEqual([correct]);
+  expect(await valuesIn(file)).toEqual([correct]);
 
   await succeeds(leader, 'node', 'replace', `${follower.name}`, '--yes', '--wait');
   await cluster.isHealthy();
