@@ -75,8 +75,8 @@ export const snapshotCommands: readonly Command[] = [
       }),
       output: option(file, {
         help:
-          'save to a plain file, as etcdctl does; a name that ends in .gz is compressed, and a ' +
-          'directory gets a generated file name',
+          'save to an unencrypted file, as etcdctl does; a name that ends in .gz is compressed, ' +
+          'and a directory gets a generated file name',
       }),
       'max-backups': option(integer(1, 1_000_000), {
         help: 'with --output DIR: number of etcd-*.backup files to keep',
@@ -86,7 +86,8 @@ export const snapshotCommands: readonly Command[] = [
       ...reword({
         'snapshot-compression': 'compress the snapshot',
         'snapshot-encryption':
-          'encrypt the snapshot; requires --ca-key or --snapshot-encryption-key-file',
+          'encrypt the snapshot, except with --output; requires --ca-key or ' +
+          '--snapshot-encryption-key-file',
       }),
       ...decryptionKeyFlags,
       ...retention,

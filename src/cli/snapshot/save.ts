@@ -38,6 +38,10 @@ import { isStoreOfNode } from './choose-store.ts';
 import { intactMember } from './intact-member.ts';
 import { printWarnings, withStore } from './session.ts';
 
+const notEncrypted =
+  'The file will NOT be encrypted, because --output ignores the encryption options. For an ' +
+  'encrypted snapshot, replace --output with --to file:///DIRECTORY.';
+
 export async function run(invocation: Invocation): Promise<number> {
   const wanted = saveOptionsOf(invocation);
   refuseAsOf(wanted.to);
@@ -45,6 +49,9 @@ export async function run(invocation: Invocation): Promise<number> {
     const context = { invocation, session, wanted };
     const stateDir = await stateDirOfBackup(context);
     if (stateDir !== null) return saveThroughBackup(stateDir, context);
+    const { values } = session;
+    const wantsEncryption = values['snapshot-encryption'] || values['snapshot-encryption-key-file'];
+    if (wanted.output !== undefined && wantsEncryption) printWarnings([notEncrypted], invocation);
     return withOwnCluster(invocation, session, async (cluster, node) => {
       const { report } = await node();
       if ((wanted.output ?? wanted.to) === undefined)

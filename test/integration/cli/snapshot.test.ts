@@ -104,6 +104,17 @@ describe('e2d snapshot save', () => {
     expect(err).toMatch(/^e2d: The etcd request failed: .*(refused|REFUSED)/);
   });
 
+  test('warns that a file is not encrypted if the options ask for encryption', async () => {
+    const key = join(directory, 'ignored.key');
+    await writeFile(key, Buffer.alloc(32, 1), { mode: 0o600 });
+    const args = ['snapshot', 'save', ...nodeFlags, '--output', join(directory, 'warned.db')];
+    expect((await callE2d(...args)).err).not.toContain('encrypted');
+    expect(await callE2d(...args, '--snapshot-encryption-key-file', key)).toMatchObject({
+      exit: 0,
+      err: expect.stringMatching(/Warning: The file will NOT be encrypted.*--to file:/s),
+    });
+  });
+
   test('writes plain and compressed files that standard tools can read', async () => {
     const plain = join(directory, 'plain.db');
     const compressed = join(directory, 'packed.db.gz');
