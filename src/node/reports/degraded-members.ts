@@ -28,8 +28,10 @@ function detailsOf(problem: MemberProblem, member: Member, context: NodeContext)
     case 'missing-files':
       return (
         '. Do not stop it: it still has the files open. If only member/snap/db is missing, run ' +
-        `${quotedCommand('defrag', member.name)} to write it again. Otherwise see ` +
-        'docs/runbooks/a-member-is-degraded.md'
+        `${quotedCommand('defrag', member.name)} to write it again. If a directory is missing, ` +
+        `etcd exits within 30 s, so run ${quotedCommand('snapshot', 'save')} now. See ` +
+        'docs/runbooks/a-member-is-degraded.md, or docs/runbooks/data-is-damaged.md once etcd ' +
+        'has exited'
       );
     case 'wrong-peer-url': {
       const alive = context.peers.filter(({ liveness }) => liveness === 'alive');

@@ -25,6 +25,7 @@ interface Rule {
   readonly pattern: RegExp;
   /** The message for the operator. `$1`, `$2` stand for the groups of `pattern`. */
   readonly sentence: string;
+  readonly mayPass?: true;
   /** Returns true if the rest of the log contradicts this rule. */
   readonly isRefuted?: (logTail: string) => boolean;
 }
@@ -138,6 +139,14 @@ const rules: readonly Rule[] = [
     sentence: "This member's WAL (member/wal) is damaged, and etcd cannot use it.",
   },
   {
+    kind: 'corrupt-data',
+    pattern:
+      /(?:failed to purge [a-z ]+: open |open (?=\S*member\/(?:wal|snap)\/))(.+?): no such file/,
+    sentence: "etcd cannot run without $1, which is missing from this member's data.",
+    // S1: the disk may only be unmounted. e2d inspects the files before it starts etcd again.
+    mayPass: true,
+  },
+  {
     kind: 'bad-flags',
     pattern: /flag provided but not defined: (\S+)/,
     sentence: 'This version of etcd has no flag $1.',
@@ -234,7 +243,8 @@ function matchExitRules(lines: readonly ExitLogLine[], logTail: string): LoggedE
         const isDiskFull = rule.kind === 'corrupt-data' && diskFullPattern.test(logTail);
         const reason = isDiskFull ? diskFull : reasonOf(rule, match);
         // An error from the OS may be temporary, so the data is not certainly damaged.
-        const mayPass = reason.kind === 'corrupt-data' && systemErrorPattern.test(fatalOutput);
+        const mayPass =
+          reason.kind === 'corrupt-data' && (rule.mayPass || systemErrorPattern.test(fatalOutput));
         return { ...reason, ...(mayPass && { mayPass }), evidence: shortened(withoutValues(text)) };
       }
     }

@@ -117,6 +117,21 @@ test('ordinary warnings about a full disk or a removed peer are not reasons', ()
   expect(classifyExit({ code: 1, signal: null }, tail).kind).toBe('crashed');
 });
 
+test.each([
+  ['failed to purge wal file', '/data/member/wal'],
+  ['failed to purge wal file', '/wal disk/etcd'],
+  ['failed to purge snap db file', '/data/member/snap'],
+  ['failed to save Raft hard state and entries', '/data/member/wal/0.tmp'],
+])('S1: "%s" without %s is blamed on the data, which may return', (msg, path) => {
+  const error = `open ${path}: no such file or directory`;
+  const log = JSON.stringify({ level: 'fatal', msg, error });
+  expect(classifyExit({ code: 1, signal: null }, log)).toMatchObject({
+    kind: 'corrupt-data',
+    sentence: `etcd cannot run without ${path}, which is missing from this member's data.`,
+    mayPass: true,
+  });
+});
+
 test('S3: a WAL that etcd cannot repair for lack of disk space is not corrupt', () => {
   const line = (level: string, msg: string, error: string) =>
     `${JSON.stringify({ level, ts: '2026-01-01T00:00:00Z', msg, error })}\n`;
