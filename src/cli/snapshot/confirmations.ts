@@ -1,8 +1,12 @@
 import { isListedAsEncrypted } from '../../../machines/backup/encryption.ts';
 import { openDispute, snapshotsOfCluster } from '../../../machines/backup/graph/open-dispute.ts';
-import { nameOfRetiredKey } from '../../../machines/backup/key-change.ts';
+import {
+  type KeyListing,
+  nameOfRetiredKey,
+  snapshotsWithoutKey,
+} from '../../../machines/backup/key-change.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
-import { takenAtMs } from '../../../machines/backup/snapshot-order.ts';
+import { isE2dEntry, takenAtMs } from '../../../machines/backup/snapshot-order.ts';
 import { largest } from '../../../machines/plain-data.ts';
 import { endOfHistory, pointArgument } from '../../../machines/suggested-command.ts';
 import type { ObjectStore } from '../../adapters/object-stores/object-store.ts';
@@ -18,9 +22,8 @@ import { inStore, printWarnings } from './session.ts';
 const confirmations = ['accept', 'retire-key'];
 const checks = ['all', 'restore', 'max-age', 'lineage'];
 
-interface ListedStore extends Signer {
+interface ListedStore extends Signer, KeyListing {
   readonly objects: ObjectStore;
-  readonly entries: readonly SnapshotEntry[];
 }
 
 export function isConfirmation({ flags }: Invocation): boolean {
@@ -39,9 +42,9 @@ export function storeConfirmation(invocation: Invocation): Promise<number> {
     throw usageError('--retire-key takes the 16 hexadecimal digits that status shows.', invocation);
   const writing: Invocation = { ...invocation, command: { ...command, needsCurrentStore: true } };
   return inStore(writing, async ({ snapshots: { catalogue, keys }, signal }) => {
-    const { entries, problems } = await catalogue.list({ signal });
+    const { entries, problems, retiredKeys = [] } = await catalogue.list({ signal });
     printWarnings(problems, invocation);
-    const store = { objects: catalogue.store.objects, entries, keys, signal };
+    const store = { objects: catalogue.store.objects, entries, retiredKeys, keys, signal };
     const sentence = await (keyId === undefined
       ? acceptHistory(commandFlag('accept', invocation) as string, store)
       : retireKey(keyId, store));
@@ -76,7 +79,8 @@ async function acceptHistory(id: string, { objects, entries, ...signer }: Listed
 }
 
 /** S34: confirms a change of the encryption key. */
-async function retireKey(keyId: string, { objects, entries, ...signer }: ListedStore) {
+async function retireKey(keyId: string, store: ListedStore) {
+  const { objects, entries, ...signer } = store;
   const ofKey = entries
     .filter(isListedAsEncrypted)
     .filter(({ record }) => record.encryptionKeyId === keyId);
@@ -86,6 +90,7 @@ async function retireKey(keyId: string, { objects, entries, ...signer }: ListedS
       remedy: 'Run "e2d status" to see the ID of the missing key.',
     });
   }
+  refuseCurrentKey(keyId, store);
   const name = nameOfRetiredKey({ keyId, upToMs: largest(ofKey.map(takenAtMs)) });
   const retired = new Set<SnapshotEntry>(ofKey);
   requireKeyOf(
@@ -96,6 +101,24 @@ async function retireKey(keyId: string, { objects, entries, ...signer }: ListedS
   return (
     `Retired key ${keyId}. Status shows this within a minute.\n` +
     `Snapshots that cannot be restored without it: ${ofKey.length}. They expire as usual.`
+  );
+}
+
+/** S34: a check that lacks the current key would pass, although it cannot restore the backup. */
+function refuseCurrentKey(keyId: string, listing: KeyListing): void {
+  const lineage = listing.entries.find(isE2dEntry)?.record.lineage ?? '';
+  const [newest] = snapshotsOfCluster(listing.entries, lineage);
+  if (newest?.record.encryptionKeyId !== keyId) return;
+  const older = snapshotsWithoutKey(listing, [keyId]).map(({ record }) => record.encryptionKeyId);
+  const choices = [...new Set(older)].join(' or ');
+  throw new E2dError(
+    `Cannot retire key ${keyId}: it encrypts the newest snapshot, ${newest.id} (rule S34).`,
+    {
+      code: 'E2D_BAD_CONFIG',
+      remedy:
+        (choices && `Pass the ID of the missing key. Older snapshots need ${choices}. `) +
+        `If you have replaced key ${keyId}, first run "e2d snapshot save" with the new key.`,
+    },
   );
 }
 

@@ -1,3 +1,4 @@
+import { snapshotsWithoutKey } from '../../../machines/backup/key-change.ts';
 import { systemClock } from '../../base/clock/clock.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
@@ -31,6 +32,9 @@ export async function run(invocation: Invocation): Promise<number> {
     terminal.out(
       renderSnapshots(listing, { place, missingKeys, nowMs: systemClock.wallTime().getTime() }),
     );
+    const needed = snapshotsWithoutKey(listing, []).map(({ record }) => record.encryptionKeyId);
+    for (const { keyId } of missingKeys.filter((key) => !needed.includes(key.keyId)))
+      terminal.out(`Key ${keyId} is retired, so you need it only to restore its snapshots.\n`);
     printWarnings(listing.problems, invocation);
     return 0;
   });

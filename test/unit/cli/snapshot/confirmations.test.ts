@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
@@ -36,6 +36,32 @@ test('S38: --accept settles a dispute only with the snapshot that starts it', as
   expect(isSettled()).toBe(false);
   expect((await accept(since.id)).out).toContain(`${before.id}@latest`);
   expect(isSettled()).toBe(true);
+});
+
+test('S34: only a key that the newest snapshot does not need can be retired', async () => {
+  const keyWith = async (fill: number) => {
+    const file = join(temporaryDirectory('key'), 'backup.key');
+    await writeFile(file, Buffer.alloc(32, fill), { mode: 0o600 });
+    return { file, id: (await keyFromFile(file)).id };
+  };
+  const [old, current] = [await keyWith(1), await keyWith(2)];
+  const store = await storeOf(
+    [{ ...taken(0, 'oak', 10), encryptionKeyId: old.id }, {}],
+    [{ ...taken(60, 'oak', 20), encryptionKeyId: current.id }, {}],
+  );
+  onTestFinished(() => rm(store, { recursive: true }));
+  const flags = ['--snapshot-backup-url', `file://${store}`, '--snapshot-decryption-key-file'];
+  const call = (key: typeof old, ...args: string[]) =>
+    callE2d('snapshot', ...args, ...flags, key.file);
+
+  expect(await call(old, 'verify', '--retire-key', current.id)).toMatchObject({
+    exit: 2,
+    err: expect.stringContaining(`Older snapshots need ${old.id}.`),
+  });
+  expect((await readdir(store)).join()).not.toContain('retired');
+  expect((await call(current, 'list')).out).not.toContain('retired');
+  expect(await call(current, 'verify', '--retire-key', old.id)).toMatchObject({ exit: 0 });
+  expect((await call(current, 'list')).out).toContain(`Key ${old.id} is retired`);
 });
 
 test('S34, S38: with encryption, only markers that the key has signed count', async ({
