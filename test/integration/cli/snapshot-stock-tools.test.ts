@@ -25,7 +25,7 @@ const forms = {
   'encrypted with a key of its own': ['--snapshot-encryption-key-file', keyFile],
 };
 type Form = keyof typeof forms;
-const saved = new Map<string, { directory: string; contentBytes: number }>();
+const saved = new Map<string, string>();
 
 beforeAll(async () => {
   await writeFile(caKey, new CertificateAuthority().key);
@@ -51,8 +51,8 @@ beforeAll(async () => {
         `file://${to}`,
         ...flags,
       );
-      const { id, content } = response['record'] as { id: string; content: { sizeBytes: number } };
-      saved.set(form, { directory: join(to, id), contentBytes: content.sizeBytes });
+      const { id } = response['record'] as { id: string };
+      saved.set(form, join(to, id));
     }
   } finally {
     await cluster.stop();
@@ -67,17 +67,18 @@ async function findCodeBlock(needle: string): Promise<string> {
   return found;
 }
 
-/** Creates a directory with only the snapshot data, as if downloaded from a bucket. */
+/** Creates a directory with only the data and its record, as if downloaded from a bucket. */
 async function downloadSnapshot(form: Form): Promise<string> {
-  const from = saved.get(form)?.directory ?? '';
+  const from = saved.get(form) ?? '';
   const workDir = mkdtempSync(join(directory, 'work-'));
-  await copyFile(join(from, 'etcd.backup.gz'), join(workDir, 'etcd.backup.gz'));
+  for (const name of ['etcd.backup.gz', 'e2d.json'])
+    await copyFile(join(from, name), join(workDir, name));
   return workDir;
 }
 
-function shell(script: string, cwd: string, env: NodeJS.ProcessEnv = {}): string {
+function shell(script: string, cwd: string): string {
   const path = `${binDir}:${process.env['PATH']}`;
-  const options = { cwd, env: { PATH: path, ...env }, encoding: 'utf8' } as const;
+  const options = { cwd, env: { PATH: path }, encoding: 'utf8' } as const;
   const { status, stdout, stderr } = spawnSync('bash', ['--norc', '-euc', script], options);
   if (status !== 0) throw new Error(`${stderr}${stdout}`);
   return stdout;
@@ -95,7 +96,7 @@ function expectRestored(workDir: string): void {
 describe('restoring with only the bucket, the key and standard tools', () => {
   test.each(['stored', 'compressed'] as const)('a snapshot that is %s', async (form) => {
     const workDir = await downloadSnapshot(form);
-    shell(await findCodeBlock('# plain or compressed'), workDir);
+    shell(await findCodeBlock('etcd.backup.gz > etcd.db'), workDir);
     expectRestored(workDir);
   });
 
@@ -104,10 +105,13 @@ describe('restoring with only the bucket, the key and standard tools', () => {
     ['encrypted with the ECDSA key of the CA', ecdsaKey],
   ])('a snapshot that is %s, using openssl', async (form, key) => {
     const workDir = await downloadSnapshot(form);
+    const script = await findCodeBlock('# encrypted, with openssl');
+    await copyFile(key === caKey ? ecdsaKey : caKey, join(workDir, 'ca.key'));
+    // An operator's shell continues after an error.
+    const failing = `set +e; etcdutl() { echo restoring; }\n${script}true`;
+    expect(shell(failing, workDir)).toBe('');
     await copyFile(key, join(workDir, 'ca.key'));
-    const content = String(saved.get(form)?.contentBytes);
-    const output = shell(await findCodeBlock('# encrypted, with openssl'), workDir, { content });
-    expect(output).toContain('authentic');
+    expect(shell(script, workDir)).toContain('authentic');
     expectRestored(workDir);
   });
 
@@ -128,21 +132,27 @@ describe('restoring with only the bucket, the key and standard tools', () => {
     expect(run(wrong, 'etcd.backup.gz', 'wrong.db').stderr).toContain(
       'the key or the data is wrong',
     );
+    expect(run(key, 'etcd.backup.gz').stderr).toContain('Error: usage');
+    expect(run('etcd.backup.gz', key, 'wrong.db').stderr).toContain('etcd.backup.gz is neither');
+    expect(await readdir(workDir)).not.toContain('undefined.part');
   });
 
   test.each([
-    ['gzip', 'base64'],
-    ['none', 'hex'],
+    ['gzip', 'base64', 'utf8'],
+    ['none', 'hex', 'utf8'],
+    ['gzip', 'hex', 'utf16le'],
   ] as const)(
-    'several encrypted chunks with compression %s and a %s key, using the script',
-    async (compression, encoding) => {
+    'several encrypted chunks with compression %s and a %s key in %s, using the script',
+    async (compression, encoding, charset) => {
       const workDir = mkdtempSync(join(directory, 'work-'));
       const content = Buffer.concat([databaseOf(400), randomBytes(2 ** 21)]);
       const { stored } = await packed(content, { compression, key: keyOf(9) });
       await writeFile(join(workDir, 'etcd.backup.gz'), stored);
       await writeFile(join(workDir, 'decrypt.mjs'), await findCodeBlock('// decrypt.mjs'));
       const decryptWith = async (fill: number) => {
-        await writeFile(join(workDir, 'key'), `${keyOf(fill).bytes.toString(encoding)}\n`);
+        const mark = charset === 'utf16le' ? '\uFEFF' : '';
+        const text = `${mark}${keyOf(fill).bytes.toString(encoding)}\n`;
+        await writeFile(join(workDir, 'key'), text, charset);
         shell(`'${process.execPath}' decrypt.mjs key etcd.backup.gz etcd.db`, workDir);
       };
       await expect(decryptWith(1)).rejects.toThrow('the key or the data is wrong');
@@ -156,7 +166,7 @@ describe('restoring with only the bucket, the key and standard tools', () => {
     const workDir = join(directory, 'first-e2d');
     await mkdir(workDir);
     await copyFile(join(goE2dSnapshots, 'gzip'), join(workDir, 'etcd.backup.gz'));
-    const script = await findCodeBlock('# plain or compressed');
+    const script = await findCodeBlock('etcd.backup.gz > etcd.db');
     expect(() => shell(script, workDir)).toThrow(/hash/);
     await rm(join(workDir, 'restored'), { recursive: true, force: true });
     shell(script.replace('etcd.db --data', 'etcd.db --skip-hash-check --data'), workDir);
