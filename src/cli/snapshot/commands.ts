@@ -358,7 +358,7 @@ export const snapshotCommands: readonly Command[] = [
         defaultNote: 'with --max-age, every cluster that is not a copy',
       }),
       'work-dir': option(directory, {
-        help: 'working directory, with free space for twice the database size',
+        help: 'working directory; --restore needs 3.2 times the database size free, plus 0.45 GB',
         defaultNote: "the system's temporary directory",
       }),
       ...store,
