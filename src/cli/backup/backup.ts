@@ -31,7 +31,8 @@ export async function run(invocation: Invocation): Promise<number> {
   process.umask(0o077);
   const complete = (text: string) => addNodeFlags(text, invocation);
   const { createLog } = await import('../../base/log/create-log.ts');
-  const log = createLog({ level: logging.logLevel, format: logging.logFormat, complete });
+  const { logLevel: level, logFormat: format } = logging;
+  const log = createLog({ level, format, complete, completesAll: true });
   const control = new NodeControl(log);
   const { stop, release } = listenForStop();
   try {

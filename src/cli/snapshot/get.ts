@@ -1,3 +1,4 @@
+import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { distrustOf } from '../../../machines/backup/encryption.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
@@ -39,6 +40,13 @@ export async function run(invocation: Invocation): Promise<number> {
   return inStore(invocation, async (session) => {
     const { terminal } = invocation;
     const path = resolve(session.environment.cwd, output);
+    // Any other problem with the path is reported when the file is created.
+    if ((await stat(path).catch(() => null))?.isDirectory()) {
+      throw new E2dError(`Cannot write ${path}: it is a directory.`, {
+        code: 'E2D_OUTPUT_FILE',
+        remedy: 'Pass a file name to --output.',
+      });
+    }
     printWarnings(await unfinishedExportWarnings(path), invocation);
     const progress = byteProgress(terminal);
     const requestFor = ({ storedBytes: totalBytes }: SnapshotEntry): GetRequest => ({

@@ -78,11 +78,15 @@ function notesOn(health: StoredBackupHealth) {
   const { atMs, futureMs, hasChangeLog, failedRestoreTest, isDisputed, damagedMembers } = health;
   const damage = damagedMembers && `the data of ${damagedMembers.join(' and ')} is damaged`;
   const cause = isDisputed ? 'the backup is disputed' : damage;
-  const disagreement = cause && `${cause} (rule S38): run "e2d status" for the remedy`;
+  const disagreement =
+    cause &&
+    `${cause} (rule S38): for the remedy, run "e2d status" on a node or where e2d backup runs`;
+  const { missingKeyIds } = health;
+  const [keys, them] = missingKeyIds?.length === 1 ? ['key', 'it'] : ['keys', 'each'];
   const keyChange =
-    health.missingKeyIds &&
-    'the encryption key has changed (rule S34), and this command lacks key ' +
-      `${health.missingKeyIds.join(' and ')}: pass each with --snapshot-decryption-key-file`;
+    missingKeyIds &&
+    `the encryption key has changed (rule S34), and this command lacks ${keys} ` +
+      `${missingKeyIds.join(' and ')}: pass ${them} with --snapshot-decryption-key-file`;
   const future =
     futureMs !== null &&
     `a backup is dated ${utcSeconds(futureMs)}, in the future, and does not count: check the ` +

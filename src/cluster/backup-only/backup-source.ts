@@ -133,12 +133,15 @@ export class BackupSource {
     const cluster = await this.#awaitStore(this.#knownCluster(signal));
     const known = { failedUrl: previous?.endpoint.url, foreign: this.#others.found, ...cluster };
     this.#awaited = 'etcd';
+    const { urls, log } = this.#deps;
+    const refusedUrls: string[] = [];
     const refuse = (candidate: OpenSource) => {
       // S38: the new lineage must get the data of the majority that has ended the last one.
       const isOutvoted =
         previous?.check?.doubt && this.#deps.backup.arbiter.wasOutvoted(candidate.status);
-      if (isOutvoted || this.#isDamaged(candidate))
-        throw new DamagedMemberError(candidate.endpoint.url);
+      if (!isOutvoted && !this.#isDamaged(candidate)) return;
+      refusedUrls.push(candidate.endpoint.url);
+      throw new DamagedMemberError(candidate.endpoint.url);
     };
     const source = await open({ ...this.#deps, refuse }, known, signal).finally(() => {
       this.#awaited = 'store';
@@ -156,6 +159,15 @@ export class BackupSource {
       signal.throwIfAborted();
       endpoint.lost.throwIfAborted();
       const { lineage } = this.#begin(source, continued, series);
+      if (!urls.includes(endpoint.url)) {
+        const damaged = refusedUrls.find((url) => urls.includes(url));
+        log.warn(
+          `No member in --etcd-endpoints is usable, so e2d uses the member at ${endpoint.url}. ` +
+            (damaged === undefined
+              ? 'If they were replaced, update the option.'
+              : `The data at ${damaged} differs from the majority (S38).`),
+        );
+      }
       await this.#updateResumePoint();
       const { memberId, clusterId } = status;
       const requiredSize = votersOf(reading.observation?.members ?? []).length;
@@ -424,12 +436,6 @@ export class BackupSource {
       );
     } else {
       log.info({ rule: 'S35' }, `${start}, and comparing it with lineage ${lineage}.`);
-    }
-    if (!this.#deps.urls.includes(source.endpoint.url)) {
-      log.warn(
-        `No member in --etcd-endpoints is usable, so e2d uses the member at ${source.endpoint.url}. ` +
-          'If they were replaced, update the option.',
-      );
     }
     if (!isNew) this.#storedLineage = lineage;
     const run = { id: newName(), witnessed: new Set<string>() };

@@ -352,6 +352,14 @@ describe('bad usage', () => {
     expect(err).toMatch(message);
   });
 
+  test('get refuses a directory as its output before it looks for a snapshot', async () => {
+    const args = ['get', 'none', '--output', directory, ...storeFlags];
+    expect(await callE2d('snapshot', ...args)).toMatchObject({
+      exit: 1,
+      err: expect.stringContaining(`Cannot write ${directory}: it is a directory.`),
+    });
+  });
+
   test('an unknown ID exits with 2 and suggests a similar one', async () => {
     const { id } = await save();
     const { exit, err } = await callE2d('snapshot', 'show', `${id.slice(0, -3)}xyz`, ...storeFlags);

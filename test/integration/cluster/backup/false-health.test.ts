@@ -89,6 +89,7 @@ test('S34: e2d backup with another key is unhealthy until the old one is retired
   );
   await expect.poll(() => backup.log).toContain(`key ${oldId} (configured: ${newId})`);
   expect(backup.log).not.toContain('compacted');
+  expect(backup.log).toContain(`verify --state-dir ${backup.stateDir} --retire-key ${oldId}`);
 
   for (const wrong of ['backup.key', '0'.repeat(16)])
     expect(await call('snapshot', 'verify', '--retire-key', wrong)).toMatchObject({ exit: 2 });

@@ -15,8 +15,8 @@ import { BackupFixture } from '../../../support/built-backup.ts';
 const { signal } = new AbortController();
 const external = { clusterId: 'c1', endpoints: ['a', 'b'], sequence: 1 };
 
-/** Only the endpoint `up` answers. */
-function sourceOf(clusterId: string, up = 'a') {
+/** Only the endpoints in `up` answer. */
+function sourceOf(clusterId: string, up = ['a']) {
   const store = new BackupFixture();
   const outage = { isOn: false, isFull: false, delayMs: 0 };
   const open = async () => {
@@ -29,7 +29,7 @@ function sourceOf(clusterId: string, up = 'a') {
       ({
         url,
         lost: signal,
-        checkAccess: async () => (url === up ? null : expect.unreachable('refused')),
+        checkAccess: async () => (up.includes(url) ? null : expect.unreachable('refused')),
         memberList: async () => ({ members: [] }),
         status: async () => status('a', { clusterId, revision: 10 }),
         close: () => undefined,
@@ -67,6 +67,7 @@ function sourceOf(clusterId: string, up = 'a') {
   const urls = external.endpoints;
   const source = new BackupSource({ urls, clock, dial, backup, log, resumePoint });
   return {
+    arbiter,
     store,
     outage,
     dial,
@@ -121,11 +122,26 @@ test.each([
   [external.endpoints, true],
   [['another cluster'], false],
 ])('S22: a new process tries the members that were stored for %j: %s', async (endpoints, tries) => {
-  const { store, connect } = sourceOf('c1', 'http://10.0.0.6:2379');
+  const { store, connect } = sourceOf('c1', ['http://10.0.0.6:2379']);
   const members = [{ ...member('c'), clientUrls: ['http://10.0.0.6:2379'] }];
   store.snapshot(10, { external: { ...external, endpoints }, members });
   expect(await connect().then(Boolean, () => false)).toBe(tries);
 });
+
+test.each([
+  [[], 'If they were replaced'],
+  [['a'], 'The data at a differs'],
+])(
+  'S38: if the endpoints %j are damaged and the rest down, e2d logs "%s"',
+  async (damaged, why) => {
+    const url = 'http://10.0.0.6:2379';
+    const { store, arbiter, logged, connect } = sourceOf('c1', [...damaged, url]);
+    store.snapshot(10, { external, members: [{ ...member('c'), clientUrls: [url] }] });
+    vi.spyOn(arbiter, 'isDamaged').mockReturnValueOnce(damaged.length > 0);
+    await connect();
+    expect(logged.join()).toContain(`uses the member at ${url}. ${why}`);
+  },
+);
 
 test('S26: a handover replaces the resume point', async () => {
   const { store, disk, source, connect } = sourceOf('c1');

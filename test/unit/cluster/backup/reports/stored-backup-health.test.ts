@@ -158,7 +158,9 @@ test('S38: the backup is unhealthy while a member counts as damaged', async () =
   store.snapshot(10, { clusterId: 'c1', members });
   const verdict = { clusterId: 'c1', memberId: 'b', number: 1, isDamaged: true };
   store.objects.put(memberVerdictKey(verdict), '{}');
-  expect((await checkAt(store, 30)).text).toMatch(/UNHEALTHY.*\n.*the data of b is damaged/);
+  expect((await checkAt(store, 30)).text).toMatch(
+    /UNHEALTHY.*\n.*the data of b is damaged.*on a node/,
+  );
   store.objects.put(memberVerdictKey({ ...verdict, number: 2, isDamaged: false }), '{}');
   expect(await checkAt(store, 30)).toMatchObject({ healthy: true });
 });
@@ -175,8 +177,10 @@ test('S34: a changed key fails the check of a caller that has only some of the k
       await checkAge(backup, { maxAgeMs: 300_000, nowMs: second(30), lineage: null }),
     );
   };
-  expect((await checkAt(store, 30)).text).toMatch(/healthy.*\n.*key has changed/);
-  expect(await checkWithKey()).toMatch(/UNHEALTHY.*\n.*lacks key a+:/);
+  expect((await checkAt(store, 30)).text).toMatch(
+    /healthy.*\n.*key has changed.*lacks keys .*each/,
+  );
+  expect(await checkWithKey()).toMatch(/UNHEALTHY.*\n.*lacks key a+: pass it /);
   store.objects.put(nameOfRetiredKey({ keyId, upToMs: second(10) }), '{}');
   expect(await checkWithKey()).toContain('Backup: healthy');
 });
