@@ -6,6 +6,7 @@ import type { RevisionBump } from '../../../machines/backup/revision-bump.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { parseRestorePointName, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
+import { anySignal } from '../../base/clock/deadline.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { runWithPlan } from '../../cluster/backup/change-log/follow-plan.ts';
 import { nameOfPlan } from '../../cluster/backup/change-log/point-names.ts';
@@ -24,6 +25,7 @@ import { byteProgress } from '../output/byte-progress.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { commandFlag, isOn, usageError } from '../own-flags.ts';
 import { pinnedTo, requestOf } from '../restore/restore-point.ts';
+import { listenForHangUp } from '../stop-signals.ts';
 import { chosenLineage, readBackup } from './backup-history.ts';
 import { type BuildRequest, buildExport } from './build-export.ts';
 import { unfinishedExportWarnings } from './export-directory.ts';
@@ -37,7 +39,14 @@ export async function run(invocation: Invocation): Promise<number> {
   if (output === undefined) {
     throw usageError('--output FILE is required.', invocation);
   }
-  return inStore(invocation, async (session) => {
+  // The default reaction to a closed terminal would leave the unencrypted data behind.
+  const { hangUp, release } = listenForHangUp();
+  return save(output, invocation, hangUp.signal).finally(release);
+}
+
+function save(output: string, invocation: Invocation, hangUp: AbortSignal): Promise<number> {
+  return inStore(invocation, async (opened) => {
+    const session = { ...opened, signal: anySignal([opened.signal, hangUp]) };
     const { terminal } = invocation;
     const path = resolve(session.environment.cwd, output);
     // Any other problem with the path is reported when the file is created.
