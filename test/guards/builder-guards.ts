@@ -29,6 +29,16 @@ export const builderGuards: readonly Guard[] = [
     caughtBy: inBuilder('batches end where they do in 0.5.0'),
   },
   {
+    id: 'S4-builder-large-revisions',
+    rule: 'S4',
+    guard: 'a large revision ends a batch only with an etcd for which it does in 0.5.0',
+    prevents: 'Nodes of two releases compact at different revisions, and etcd refuses writes.',
+    file: 'src/cluster/restore/builder/batch-limit.ts',
+    find: '10_000_000 : Infinity',
+    without: '10_000_000 : 10_000_000',
+    caughtBy: inBuilder('a revision of 10 MB is a batch as in 0.5.0'),
+  },
+  {
     id: 'S26-builder-version',
     rule: 'S26',
     guard: "a put must have its key's next version",

@@ -115,7 +115,7 @@ export async function fetchPlan(
     return found;
   };
   const replayRequest = { ...request, binaries, hasTrailer, onRevision, keepFrom, carried };
-  const replaying = replay(ranges, replayRequest, steps);
+  const replaying = replay(plan, replayRequest, steps);
   const { digest, ...replayed } = await traced('replay', replaying);
   await afterReplay?.compare(scan);
   // S35: only the snapshot has a stored digest, and the file was rewritten since that comparison.
@@ -168,7 +168,7 @@ export function throwAsDamage(error: unknown): never {
 }
 
 async function replay(
-  ranges: readonly ChangeRange[],
+  { entry, ranges }: RestorePlan,
   request: FetchPlanRequest & {
     readonly hasTrailer: boolean;
     /** The revision that must stay readable. */
@@ -198,6 +198,7 @@ async function replay(
     binaries,
     signal,
     reserveBytes: request.reserveBytes ?? 0,
+    etcdVersion: entry.kind === 'e2d' ? entry.record.etcdVersion : undefined,
     // Otherwise the database would grow by a day of changes, and might exceed etcd's quota.
     forgetBefore: () => keepFrom,
     // The download has already checked the SHA-256 at the end of the database.

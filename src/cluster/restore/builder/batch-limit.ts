@@ -1,10 +1,10 @@
 import type { StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
+import { compareVersions } from '../../../adapters/etcd/binaries/etcd-version.ts';
 import { MessageWriter } from '../../../adapters/etcd/data-dir/protobuf.ts';
 import { writeTransaction } from '../offline/change-transaction.ts';
+import type { Replay } from '../offline/replay.ts';
 
 const [transactionField, requestHeaderBytes] = [6, 22];
-/** 0.5.0 applies a larger request on its own with etcd before 3.5.5. */
-const largeRequestBytes = 10_000_000;
 
 /**
  * Decides where a batch ends, and so where the history is compacted.
@@ -15,10 +15,14 @@ const largeRequestBytes = 10_000_000;
  */
 export class BatchLimit {
   readonly #out = new MessageWriter();
+  /** 0.5.0 applies a larger request on its own. */
+  readonly #largeRequestBytes: number;
   #bytesLeft: number;
   #isEmpty = true;
 
-  constructor(batchBytes: number) {
+  constructor({ batchBytes, etcdVersion }: Pick<Replay, 'batchBytes' | 'etcdVersion'>) {
+    const isOld = etcdVersion !== undefined && compareVersions(etcdVersion, '3.5.5') < 0;
+    this.#largeRequestBytes = isOld ? 10_000_000 : Infinity;
     this.#bytesLeft = batchBytes;
   }
 
@@ -28,7 +32,7 @@ export class BatchLimit {
     const start = out.begin(transactionField);
     writeTransaction(out, events, { forApi: false }).end(start);
     const bytes = out.take().length + requestHeaderBytes;
-    const isLarge = bytes > largeRequestBytes;
+    const isLarge = bytes > this.#largeRequestBytes;
     if (!this.#isEmpty && (isLarge || this.#bytesLeft <= 0)) return false;
     this.#bytesLeft = isLarge ? 0 : this.#bytesLeft - bytes;
     this.#isEmpty = false;

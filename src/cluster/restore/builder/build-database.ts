@@ -69,10 +69,11 @@ interface BatchTarget {
 
 async function addBatch(
   { writer, records, index, newLeases }: BatchTarget,
-  { feed, leases, batchBytes, onProgress, signal }: Replay,
+  replay: Replay,
 ): Promise<void> {
+  const { feed, leases, onProgress, signal } = replay;
   const out = new MessageWriter();
-  for (const limit = new BatchLimit(batchBytes); ; ) {
+  for (const limit = new BatchLimit(replay); ; ) {
     const change = feed.nextWithoutWaiting() ?? (await feed.next());
     if (change === null) return;
     if (!limit.admits(change.events)) return feed.putBack();

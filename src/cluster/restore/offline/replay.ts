@@ -36,6 +36,8 @@ export interface ReplayRequest {
    * what a scratch etcd keeps in memory.
    */
   readonly batchBytes?: number;
+  /** The version that took the snapshot. S4: unlike the installed one, all nodes agree on it. */
+  readonly etcdVersion?: string | undefined;
   /** Returns the revision up to which history may be compacted. By default none of it may. */
   readonly forgetBefore?: () => number;
   /** The bytes that must stay free for other users of the same disk. */

@@ -259,3 +259,14 @@ test('S35: the offer of a point says that a revert undid its history', async () 
     remedy: expect.stringContaining(`all writes since that revert, use ${undone.id}`),
   });
 });
+
+test('S4: the batches of a replay depend on the etcd that took the snapshot', async () => {
+  await log(store.snapshot(10, { etcdVersion: '3.5.7' }), undefined);
+  const versions: unknown[] = [];
+  const replaying = (request: ReplayRequest) => {
+    versions.push(request.etcdVersion);
+    return steps?.replayChanges(request);
+  };
+  await restore(undefined, false, { ...steps, replayChanges: replaying } as typeof steps);
+  expect(versions).toEqual(['3.5.7']);
+});

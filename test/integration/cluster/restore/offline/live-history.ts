@@ -66,7 +66,10 @@ export async function liveHistory(method: Method, options: LiveOptions) {
     const parts = { file, workDir: directory, binaries: async () => binaries, signal };
     const request = { ...parts, integrity: 'trailer', changes: changeStream(), ...more } as const;
     const usesApi = (more.method ?? method) === 'API';
-    return replayChanges(request, usesApi ? async () => false : undefined);
+    return replayChanges(
+      { ...request, etcdVersion: binaries.version },
+      usesApi ? async () => false : undefined,
+    );
   }
 
   /** Serves the result of the last replay. */

@@ -128,10 +128,11 @@ test.each([
   expect(await readDatabaseLeases(file)).toEqual(new Map([['5', 600]]));
 });
 
-test.skipIf(!hasCommit(lastReplayingCommit))(
-  'S4: 0.5.0 builds the same history on etcd 3.4, where no bump hides it',
-  async () => {
-    const binaries = await useVersion(versions[0] ?? '');
+// No bump hides the history on etcd 3.4 and early 3.5 patches. They differ only in large revisions.
+test.skipIf(!hasCommit(lastReplayingCommit)).each(versions.slice(0, 2))(
+  'S4: 0.5.0 builds the same history on etcd %s',
+  async (version) => {
+    const binaries = await useVersion(version);
     const source = temporaryDirectory('released');
     extractRelease(lastReplayingCommit, source);
     await copyFile(
@@ -152,6 +153,7 @@ test.skipIf(!hasCommit(lastReplayingCommit))(
       [20_000, small(last + 1, 1_000)],
       [2 ** 27, [largeAt(last + 1), ...small(last + 2, 2)]],
     ] as const) {
+      if (version !== versions[0] && batchBytes < 2 ** 27) continue;
       const all = [...history.changes, ...more.map(withCreateRevisions)];
       const options = { batchBytes, forgetBefore: () => Infinity };
       const revision = await live.replay(all, options);

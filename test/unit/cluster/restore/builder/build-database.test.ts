@@ -125,3 +125,13 @@ test('S35: an export that has lost a key is refused', async () => {
   onTestFinished(() => bug.mockRestore());
   expect(await compact().catch((error) => error.code)).toBe('E2D_RESTORE_FAILED');
 });
+
+test.each([
+  ['3.5.4', 3],
+  ['3.5.5', 1],
+])('S4: a revision of 10 MB is a batch as in 0.5.0, with etcd %s', async (etcdVersion, mark) => {
+  const { file, replay } = await emptyDatabase();
+  const writes = [[put('a')], [put('b', 1, 10_000_000)], [put('c')]];
+  await replay(writes, { etcdVersion, forgetBefore: () => Infinity });
+  expect(await readCompactionMark(file)).toBe(mark);
+});
