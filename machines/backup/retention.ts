@@ -1,5 +1,6 @@
 import { formatExactDuration } from '../phrases.ts';
 import { defectOf, reportedTestOutcome } from './defects.ts';
+import { neededForDowngrade } from './downgrade-snapshots.ts';
 import { lineagesEndedBefore } from './graph/backed-up-clusters.ts';
 import { clonesIn, snapshotsToCompare } from './graph/clones.ts';
 import { currentLineage } from './graph/current-lineage.ts';
@@ -96,7 +97,7 @@ export function planRetention(request: RetentionRequest): RetentionPlan {
     const reason = held.get(entry.id);
     if (reason !== undefined && !wanted.has(entry)) wanted.set(entry, reason);
   }
-  const kept = withDescent(wanted, facts, request);
+  const kept = withDowngrade(withDescent(wanted, facts, request), facts);
   const verdicts = entries.map((entry): Verdict => {
     const reason = kept.get(entry);
     return reason === undefined
@@ -349,6 +350,17 @@ function withDescent(
   );
   const isClear = (all: readonly SnapshotEntry[]) => currentLineage(all, null).kind === 'one';
   return isClear(remaining) || !isClear(stored) ? fewest : withLinksOf(names);
+}
+
+function withDowngrade(
+  kept: ReadonlyMap<E2dEntry, string>,
+  { entries }: LineageFacts,
+): ReadonlyMap<E2dEntry, string> {
+  const reason = 'Without it, e2d 0.5.0 could restore an older point without asking.';
+  const needed = [...new Set(entries.map(({ record }) => record.lineage))].flatMap((name) =>
+    neededForDowngrade(snapshotsOf(entries, name), (entry) => kept.has(entry)),
+  );
+  return new Map([...needed.map((entry) => [entry, reason] as const), ...kept]);
 }
 
 function keepReasonByAge(

@@ -2,10 +2,12 @@ import type { Guard } from './guard.ts';
 
 const sealed = 'src/cluster/backup/formats/sealed-chunks.ts';
 const readers = 'machines/backup/format-readers.ts';
+const downgrade = 'machines/backup/downgrade-snapshots.ts';
 const inFile = (file: string) => (test: string) => ({ file, test });
 const inSealed = inFile('test/unit/cluster/backup/formats/sealed-chunks.test.ts');
 const inStore = inFile('test/unit/cluster/backup/snapshots/store-snapshot.test.ts');
 const inReaders = inFile('test/unit/machines/backup/format-readers.test.ts');
+const inRetention = inFile('test/unit/machines/backup/retention.test.ts');
 const chunksTest = inSealed('chunks cannot be reordered');
 
 /** The format of snapshots that are compressed and encrypted. */
@@ -89,5 +91,25 @@ export const formatGuards: readonly Guard[] = [
     find: 'restoredLineage: lineage',
     without: 'lineage',
     caughtBy: inStore('learns a restored lineage only'),
+  },
+  {
+    id: 'S1-format-pruned-successor',
+    rule: 'S1',
+    guard: 'the first snapshot of version 2 stays while its lineage has one of version 1',
+    prevents: '0.5.0 silently ends a lineage at its last readable snapshot.',
+    file: downgrade,
+    find: 'return [next];',
+    without: 'return [];',
+    caughtBy: inRetention('0.5.0 needs'),
+  },
+  {
+    id: 'S1-format-pruned-predecessor',
+    rule: 'S1',
+    guard: 'the last snapshot of version 1 stays until two of version 2 follow it',
+    prevents: '0.5.0 silently restores the parent lineage.',
+    file: downgrade,
+    find: '? [lastReadable] :',
+    without: '? [] :',
+    caughtBy: inRetention('0.5.0 needs'),
   },
 ];

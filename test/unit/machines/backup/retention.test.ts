@@ -326,3 +326,22 @@ test('prunes a day of per-minute snapshots to all of the last hour plus one per 
   expect(old).toHaveLength(25);
   expect(old.filter((timeMs) => timeMs % HOUR_MS === 0)).toHaveLength(23);
 });
+
+test.each([
+  { versions: [2, 1, 1], kept: [0, 1] },
+  { versions: [2, 2, 1], kept: [0] },
+  { versions: [2, 2, 2, 1, 1], tested: 4, kept: [0, 2, 4] },
+  { versions: [1, 2, 1], kept: [0] },
+  { versions: [2, 1], isRestored: false, kept: [0] },
+] as const)('S1: of the versions $versions, what 0.5.0 needs is kept', (given) => {
+  const { versions, tested, isRestored, kept } = { tested: -1, isRestored: true, ...given };
+  const parent = isRestored ? { lineage: 'elm', snapshotId: 'any', revision: 1 } : null;
+  const entries = versions.map((version, n) =>
+    buildEntry({
+      ...{ version, parent, takenAtMs: NOW_MS - n * MINUTE_MS, revision: 900 - n },
+      ...(n === tested && { proof: buildRestoreTest('proven') }),
+    }),
+  );
+  const { verdicts } = plan(entries, { policy: { ...defaultPolicy, count: 1 }, force: true });
+  expect(verdicts.flatMap(({ keep }, n) => (keep ? [n] : []))).toEqual(kept);
+});
