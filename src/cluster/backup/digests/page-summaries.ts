@@ -10,7 +10,8 @@ import {
 import { InvalidDatabase } from '../../../adapters/etcd/data-dir/bolt-tree.ts';
 import { numberIn } from '../../../adapters/etcd/data-dir/database-end.ts';
 import { isRecord, RecordReader } from '../../../adapters/etcd/data-dir/database-records.ts';
-import { pushHashedEvent } from './hashed-event.ts';
+import type { HashThread } from './hash-thread.ts';
+import { hashWords, pushHashedEvent } from './hashed-event.ts';
 import type { SpilledWords } from './spilled-words.ts';
 import { Words } from './words.ts';
 
@@ -19,6 +20,7 @@ import { Words } from './words.ts';
  * of the key bucket has hashed events, and any other leaf has a number for some of `names`.
  */
 const [branch, events, named] = [0, 1, 2];
+const headWords = 2;
 const names = ['key', 'meta', 'scheduledCompactRev', 'finishedCompactRev'] as const;
 type Name = (typeof names)[number];
 /** The index of a name, and a wide number. */
@@ -34,9 +36,13 @@ export class PageSummaries {
   readonly #offsetOfPage = new Words();
   readonly #record = new RecordReader();
   readonly #content = new Words();
+  readonly #thread: HashThread | null;
 
-  constructor(summaries: SpilledWords) {
+  /** Drain the thread before the summaries are spilled or read. */
+  constructor(summaries: SpilledWords, thread: HashThread | null) {
     this.#summaries = summaries;
+    this.#thread = thread;
+    if (thread !== null) thread.onWord = (at, word) => summaries.set(at, word);
   }
 
   /** An invalid page may be free, so it is an error only once a tree leads to it. */
@@ -48,6 +54,8 @@ export class PageSummaries {
       this.#offsetOfPage.set(page.id, isBranch ? this.#addBranch(page) : this.#addLeaf(page));
     } catch (error) {
       if (!(error instanceof InvalidDatabase)) throw error;
+      // The thread may still fill in hashes of this page, which must not end up in the next one.
+      if (this.#thread !== null) this.#store(events, this.#content);
     }
   }
 
@@ -80,7 +88,8 @@ export class PageSummaries {
       const kind = this.#summaries.get(offset);
       const length = this.#summaries.get(offset + 1);
       content.clear();
-      for (let at = 0; at < length; at += 1) content.push(this.#summaries.get(offset + 2 + at));
+      for (let at = 0; at < length; at += 1)
+        content.push(this.#summaries.get(offset + headWords + at));
       if (kind !== branch) yield [kind, content];
       for (let at = 0; kind === branch && at < length; at += 1) {
         stack.push(content.get(order === 'forwards' ? length - 1 - at : at));
@@ -99,8 +108,7 @@ export class PageSummaries {
     readLeaf(page, 0, (entry) => {
       kind ??= isRecord(entry) ? events : named;
       if (kind === events) {
-        const record = this.#record.read(entry);
-        pushHashedEvent(content, record.revision, record.toEvent());
+        this.#addEvent(content, entry, isInline ? null : this.#thread);
         return;
       }
       const bytes = Buffer.from(entry.view.buffer, entry.view.byteOffset, entry.valueEnd);
@@ -114,6 +122,15 @@ export class PageSummaries {
       );
     });
     return this.#store(kind ?? events, content);
+  }
+
+  #addEvent(content: Words, entry: ScannedEntry, thread: HashThread | null): void {
+    const { revision } = this.#record.read(entry);
+    const event = this.#record.toEvent();
+    if (thread?.tryAdd(this.#summaries.length + headWords + content.length, revision, event)) {
+      content.pushWide(revision);
+      for (let word = 0; word < 2 * hashWords; word += 1) content.push(0);
+    } else pushHashedEvent(content, revision, event);
   }
 
   #addBucket({ view, valueStart, valueEnd: end }: ScannedEntry, id: number): number {

@@ -1,8 +1,9 @@
-import { open } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { open, stat } from 'node:fs/promises';
+import { availableParallelism, tmpdir } from 'node:os';
 import { setImmediate } from 'node:timers/promises';
 import { BoltStream } from '../../../adapters/etcd/data-dir/bolt-stream.ts';
 import { InvalidDatabase } from '../../../adapters/etcd/data-dir/bolt-tree.ts';
+import { HashThread } from './hash-thread.ts';
 import { eventWords } from './hashed-event.ts';
 import { KeyDigests } from './key-digests.ts';
 import { PageSummaries } from './page-summaries.ts';
@@ -12,6 +13,8 @@ import type { Words } from './words.ts';
 const chunkBytes = 256 * 1024;
 const readAheadBytes = 2 ** 20;
 const bytesBetweenPauses = 512 * 1024;
+/** A smaller file is scanned before a second thread would pay for its start. */
+const minThreadedBytes = 32 * 2 ** 20;
 
 /** Computes digests from the chunks of a bbolt file, with or without etcd's SHA-256 trailer. */
 export interface DatabaseScan {
@@ -30,14 +33,22 @@ interface ScanOptions {
 export type ScanDatabase = (options: ScanOptions) => DatabaseScan;
 
 /** A large database needs about 35 bytes in `directory` for each stored version of a key. */
-export function databaseScanIn(directory = tmpdir()): ScanDatabase {
-  return (options) => new OnePassScan(directory, options);
+export function databaseScanIn(
+  directory = tmpdir(),
+  thread: HashThread | null = null,
+): ScanDatabase {
+  return (options) => new OnePassScan(directory, options, thread);
 }
 
 /** Nothing may write to the file meanwhile. Rejects with `InvalidDatabase`. */
 export async function digestsOfFile(path: string, options: ScanOptions): Promise<KeyDigests> {
+  const isThreaded = (await stat(path)).size >= minThreadedBytes && availableParallelism() > 1;
+  const thread = isThreaded ? await HashThread.start(options.signal) : null;
+  return scanFile(path, databaseScanIn(tmpdir(), thread)(options)).finally(() => thread?.stop());
+}
+
+async function scanFile(path: string, scan: DatabaseScan): Promise<KeyDigests> {
   const file = await open(path, 'r');
-  const scan = databaseScanIn()(options);
   try {
     const read = (into: Buffer) => file.read(into, 0, into.length);
     let spare: Buffer = Buffer.allocUnsafe(readAheadBytes);
@@ -65,19 +76,22 @@ class OnePassScan implements DatabaseScan {
   readonly #options: ScanOptions;
   readonly #spilled: SpilledWords;
   readonly #pages: PageSummaries;
+  readonly #thread: HashThread | null;
   readonly #stream = new BoltStream((page) => this.#pages.add(page));
   #bytesSincePause = 0;
 
-  constructor(directory: string, options: ScanOptions) {
+  constructor(directory: string, options: ScanOptions, thread: HashThread | null) {
     this.#options = options;
+    this.#thread = thread;
     this.#spilled = new SpilledWords(directory);
-    this.#pages = new PageSummaries(this.#spilled);
+    this.#pages = new PageSummaries(this.#spilled, thread);
   }
 
   async add(chunk: Uint8Array): Promise<void> {
     for (let at = 0; at < chunk.length; at += chunkBytes) {
       const part = chunk.subarray(at, at + chunkBytes);
       this.#stream.push(part);
+      if (this.#spilled.isLarge) await this.#thread?.drain(this.#options.signal);
       await this.#spilled.spillIfLarge();
       if (this.#needsPause(part.length)) await setImmediate();
     }
@@ -86,6 +100,7 @@ class OnePassScan implements DatabaseScan {
   async finish(): Promise<KeyDigests> {
     const pages = this.#pages;
     const { rootPage } = this.#stream.end();
+    await this.#thread?.drain(this.#options.signal);
     const [keys, meta] = [pages.find(rootPage, 'key'), pages.find(rootPage, 'meta')];
     if (keys === 0 || meta === 0) throw new InvalidDatabase("it lacks etcd's buckets");
     // A compaction that is only scheduled may already have removed some records.

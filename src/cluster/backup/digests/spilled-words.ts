@@ -41,9 +41,18 @@ export class SpilledWords {
     for (let at = 0; at < words.length; at += 1) this.push(words.get(at));
   }
 
+  /** Only for a word that was pushed since the last spill. */
+  set(at: number, word: number): void {
+    this.#tail[at - this.#fileWords] = word;
+  }
+
+  get isLarge(): boolean {
+    return this.#tailWords >= memoryWords && this.#canWrite;
+  }
+
   /** Nothing may be pushed until it resolves. */
   async spillIfLarge(): Promise<void> {
-    if (this.#tailWords < memoryWords || !this.#canWrite) return;
+    if (!this.isLarge) return;
     try {
       if (this.#file === null) {
         const path = join(this.#directory, `e2d-digests-${randomUUID()}`);

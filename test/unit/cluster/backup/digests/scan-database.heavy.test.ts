@@ -1,6 +1,7 @@
 import { readdir, readlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { HashThread } from '../../../../../src/cluster/backup/digests/hash-thread.ts';
 import { databaseScanIn } from '../../../../../src/cluster/backup/digests/scan-database.ts';
 import { expectedDigest } from '../../../../support/expected-digest.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
@@ -18,6 +19,12 @@ import {
 } from './bolt-pages.ts';
 
 const live = new AbortController().signal;
+
+async function startThread(): Promise<HashThread> {
+  const thread = (await HashThread.start(live)) ?? expect.unreachable();
+  onTestFinished(() => thread.stop());
+  return thread;
+}
 
 async function scanned(bytes: Buffer, { from = 0, step = 1_000, signal = live } = {}) {
   const scan = databaseScanIn()({ from, signal });
@@ -118,8 +125,12 @@ test('a large scan uses a file without a name, or memory if it cannot create one
   const ids = Array.from({ length: 75 }, (_, at) => 1_500 - 20 * at);
   const leaves = ids.map((id, at) => [id, leaf(many.slice(1e3 * at, 1e3 * (at + 1)).map(record))]);
   const bytes = database({ 3: root(4), 4: branch(ids), ...Object.fromEntries(leaves) });
-  for (const place of [directory, join(directory, 'missing')]) {
-    const scan = databaseScanIn(place)({ from: 0, signal: live });
+  for (const [place, thread] of [
+    [directory, null],
+    [directory, await startThread()],
+    [join(directory, 'missing'), null],
+  ] as const) {
+    const scan = databaseScanIn(place, thread)({ from: 0, signal: live });
     await scan.add(bytes);
     expect([await readdir(directory), await openFiles()]).toEqual([
       [],
@@ -130,4 +141,23 @@ test('a large scan uses a file without a name, or memory if it cannot create one
     expect(await openFiles()).toBe(0);
     for (const at of [9_000, 75_001]) expect(digests.at(at)).toBe(expectedDigest(many, at));
   }
+});
+
+test('S35: a second thread gives the same digests, also after an invalid free page', async () => {
+  const thread = await startThread();
+  const tryAdd = vi.spyOn(thread, 'tryAdd');
+  // The second value exceeds a batch, and the others fill more than all batches.
+  const sizes = [0, 600_000, ...Array(8).fill(300_000)];
+  const large = sizes.map((size, at) => put(5 + at, `large-${at}`, `${at}`.repeat(size), '-7'));
+  const invalid = leaf([record(put(9, 'stale')), [revisionKey(10), Buffer.from('no record')]]);
+  const used = { 5: branch([6, 7, 8]), 6: early, 7: late, 8: leaf(large.map(record)) };
+  const scan = databaseScanIn(undefined, thread)({ from: 0, signal: live });
+  onTestFinished(() => scan.discard());
+  await scan.add(database({ 3: root(5), 4: invalid, ...used }));
+  const digests = await scan.finish();
+  for (let at = 1; at <= 14; at += 1)
+    expect(digests.at(at)).toBe(expectedDigest([...history, ...large], at));
+  const [yes, no] = [true, false];
+  const taken = tryAdd.mock.results.map(({ value }) => value);
+  expect(taken).toEqual([yes, yes, yes, no, yes, yes, no, yes, yes, yes, yes, no, no, no, no]);
 });
