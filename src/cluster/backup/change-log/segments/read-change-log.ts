@@ -12,7 +12,7 @@ import type { StoredChangeLog } from './change-log-layout.ts';
 import { fetchOriginals } from './fetch-segments.ts';
 import type { KeyFilter } from './key-index.ts';
 import { MergedReader } from './merged-reader.ts';
-import { hashBefore, readSegment, type SegmentOptions } from './read-segment.ts';
+import { hashBefore, readSegmentRuns, type SegmentOptions } from './read-segment.ts';
 import { RunningHash } from './running-hash.ts';
 
 export interface ReadChangeLogOptions extends Bounds, Pick<SegmentOptions, 'inParts'> {
@@ -80,11 +80,17 @@ export async function* readChangeLog(
         stored = await open();
       }
       const reading = { start, hash, keys, inParts, requiresEncryption: key !== null };
-      for await (const revision of readSegment(stored, reading)) {
-        if (!agrees(hash)) {
-          throw damagedError(`revision ${hash.revision} is stored twice with different content`);
+      for await (const revisions of readSegmentRuns(stored, reading)) {
+        const run: StoredRevision[] = [];
+        for (const revision of revisions) {
+          if (!agrees(hash)) {
+            throw damagedError(`revision ${hash.revision} is stored twice with different content`);
+          }
+          if (revision.revision <= to) run.push(revision);
+          // The caller reads the hash of the last revision before it moves on.
+          if (revision.revision === to) yield run.splice(0);
         }
-        if (revision.revision <= to) yield [revision];
+        if (run.length > 0) yield run;
       }
       if (!hash.isAtEndOf(segment)) throw corruptError('it contains different revisions');
     } catch (error) {

@@ -50,13 +50,23 @@ export async function* readSegment(
   stored: AsyncIterable<Uint8Array>,
   options: SegmentOptions,
 ): AsyncGenerator<StoredRevision> {
+  for await (const run of readSegmentRuns(stored, options)) yield* run;
+}
+
+/** Like `readSegment`, and faster. A run is parsed as it is iterated, and must be used up. */
+export async function* readSegmentRuns(
+  stored: AsyncIterable<Uint8Array>,
+  options: SegmentOptions,
+): AsyncGenerator<Iterable<StoredRevision>> {
   const parser = new SegmentParser(options);
-  for await (const lines of linesOf(stored, options.keys, options.requiresEncryption)) {
+  function* revisionsIn(lines: readonly Uint8Array[]): Generator<StoredRevision> {
     for (const line of lines) {
       const revision = parser.add({ bytes: line, text: decodeLines(line) }, 0, line.length);
       if (revision !== null) yield revision;
     }
   }
+  for await (const lines of linesOf(stored, options.keys, options.requiresEncryption))
+    yield revisionsIn(lines);
   parser.end();
 }
 
