@@ -22,6 +22,8 @@ export function noteSpentBuffer(bytes: number): void {
   if (collect === undefined) {
     setFlagsFromString('--expose-gc');
     collect = runInNewContext('globalThis.gc');
+    // While an option differs, V8 rejects the code caches of the build and of Node.js itself.
+    setFlagsFromString('--no-expose-gc');
   }
   collect?.({ type: 'minor' });
 }

@@ -1,4 +1,5 @@
 import { constants, PerformanceObserver } from 'node:perf_hooks';
+import { cachedDataVersionTag } from 'node:v8';
 import { expect, onTestFinished, test } from 'vitest';
 import { noteSpentBuffer } from '../../../../src/base/files/spent-buffers.ts';
 
@@ -9,7 +10,9 @@ test('a large stream causes collections of the young objects', async () => {
   );
   observer.observe({ type: 'gc' });
   onTestFinished(() => observer.disconnect());
+  const acceptedCodeCache = cachedDataVersionTag();
   for (let mebibytes = 0; mebibytes < 184; mebibytes += 1) noteSpentBuffer(2 ** 20);
+  expect(cachedDataVersionTag()).toBe(acceptedCodeCache);
   const young = () => kinds.filter((kind) => kind === constants.NODE_PERFORMANCE_GC_MINOR).length;
   await expect.poll(young, { timeout: 10_000 }).toBeGreaterThanOrEqual(20);
 });
