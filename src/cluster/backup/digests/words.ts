@@ -52,7 +52,8 @@ export class Words {
 
   /** Keeps one block for reuse. */
   clear(): void {
-    this.#blocks.length = 1;
+    // Setting the length is slow, even to the same value.
+    if (this.#blocks.length > 1) this.#blocks.length = 1;
     this.#blocks[0] = this.#last;
     this.#length = 0;
   }

@@ -1,10 +1,10 @@
-import { hash } from 'node:crypto';
 import { BoltSource, bytesIn } from '../../../adapters/etcd/data-dir/bolt-copy.ts';
 import { InvalidDatabase } from '../../../adapters/etcd/data-dir/bolt-tree.ts';
 import { RecordReader } from '../../../adapters/etcd/data-dir/database-records.ts';
-import { nameOffset, pushHash } from '../../backup/digests/hashed-event.ts';
+import { nameOffset } from '../../backup/digests/hashed-event.ts';
 import { KeyTable } from '../../backup/digests/key-table.ts';
 import { Words } from '../../backup/digests/words.ts';
+import { pushNameHash } from './name-hash.ts';
 
 /**
  * Knows the revision at which each record of a database stopped being its key's value. Records are
@@ -28,7 +28,8 @@ export class RecordIndex {
       let [last, lastPosition] = [1, -1];
       await source.visit(source.bucket('key'), (entry) => {
         const { view, keyStart, keyEnd, revision, version } = reader.read(entry);
-        const position = Number(view.getBigUint64(entry.keyStart + 9));
+        const position =
+          view.getUint32(entry.keyStart + 9) * 2 ** 32 + view.getUint32(entry.keyStart + 13);
         const isLater = revision > last || (revision === last && position > lastPosition);
         if (!isLater || !Number.isSafeInteger(revision))
           throw new InvalidDatabase('its revisions are unordered or too high');
@@ -45,7 +46,7 @@ export class RecordIndex {
     const [row, ends] = [this.#row, this.#endRevisions];
     row.clear();
     row.pushWide(revision);
-    pushHash(row, hash('sha256', key, 'binary'));
+    pushNameHash(row, key);
     row.push(version === 0 ? 0 : ends.length / 2);
     row.pushWide(version);
     const previous = this.#live.contentOf(row, nameOffset);
