@@ -14,7 +14,13 @@ import {
   type ScratchEtcd,
   startScratchEtcd,
 } from '../../../../../src/cluster/restore/offline/scratch-etcd.ts';
-import { startEtcdCluster } from '../../../../support/etcd-launcher.ts';
+import { snapshotTool } from '../../../../../src/cluster/restore/offline/snapshot-tool.ts';
+import {
+  type EtcdProcess,
+  initialClusterOf,
+  startEtcdCluster,
+  waitUntilEtcdHealthy,
+} from '../../../../support/etcd-launcher.ts';
 import { RandomHistory } from '../../../../support/random-history.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 import { binaries as usual } from './snapshots.ts';
@@ -32,6 +38,8 @@ interface LiveOptions {
   readonly before: (history: RandomHistory) => Promise<unknown>;
   readonly login?: string;
   readonly binaries?: EtcdBinaries;
+  /** Restores etcd with this bump just before the snapshot. */
+  readonly bumpRevision?: number;
   /** An overloaded machine cannot renew leases of a second or two, as the API method has to. */
   readonly shortestTtl?: number;
 }
@@ -51,7 +59,13 @@ export async function liveHistory(method: Method, options: LiveOptions) {
   const snapshot = join(directory, 'snapshot.db');
   const user = login === undefined ? [] : [`--user=${login}`];
   const save = [`--endpoints=${clientUrl}`, ...user, 'snapshot', 'save', snapshot];
-  expect(spawnSync(binaries.etcdctl, save, { env: { ETCDCTL_API: '3' } }).status).toBe(0);
+  const saveSnapshot = () =>
+    expect(spawnSync(binaries.etcdctl, save, { env: { ETCDCTL_API: '3' } }).status).toBe(0);
+  saveSnapshot();
+  if (options.bumpRevision !== undefined) {
+    await restoreInPlace(cluster.member(0), snapshot, binaries, options.bumpRevision);
+    saveSnapshot();
+  }
   if (login === undefined) await history.follow((await history.revision()) + 1);
   const file = join(directory, 'replayed.db');
 
@@ -96,6 +110,23 @@ export async function liveHistory(method: Method, options: LiveOptions) {
   }
 
   return { history, directory, snapshot, file, replay, serve, hashLike };
+}
+
+async function restoreInPlace(
+  member: EtcdProcess,
+  file: string,
+  binaries: EtcdBinaries,
+  bumpRevision: number,
+): Promise<void> {
+  const { name, peerUrl, dataDir } = member;
+  await member.kill();
+  await rm(dataDir, { recursive: true });
+  await snapshotTool(binaries).restore({
+    ...{ file, dataDir, name, peerUrl, signal, bumpRevision },
+    ...{ initialCluster: initialClusterOf([member]), token: 'bumped', integrity: 'trailer' },
+  });
+  member.restart();
+  await waitUntilEtcdHealthy(member);
 }
 
 export function hashAt({ url, writeToken: token }: ScratchEtcd, revision: number) {

@@ -9,6 +9,7 @@ import { E2dError } from '../../../../../src/base/errors/e2d-error.ts';
 import { BrokenChangeLogError } from '../../../../../src/cluster/backup/change-log/segments/change-log-errors.ts';
 import { newestStorageVersion } from '../../../../../src/cluster/restore/builder/stored-form.ts';
 import { prepareExport } from '../../../../../src/cluster/restore/offline/prepare-export.ts';
+import { snapshotTool } from '../../../../../src/cluster/restore/offline/snapshot-tool.ts';
 import { TransactionClient } from '../../../../../src/cluster/restore/offline/transaction-client.ts';
 import { editDatabase } from '../../../../support/edit-database.ts';
 import type { RandomHistory } from '../../../../support/random-history.ts';
@@ -182,6 +183,20 @@ describe.each(methods)('replay through the %s', (method) => {
     const leases = await readDatabaseLeases(file);
     expect([leases.get(old), leases.get('255')]).toEqual([800, 60]);
   });
+});
+
+test('a snapshot that ends with a revision bump takes a value of several MB', async ({ skip }) => {
+  if (!(await snapshotTool(binaries).canBump({ signal: new AbortController().signal }))) skip();
+  const before = (history: RandomHistory) => history.steps(30);
+  const options = { before, bumpRevision: 10 ** 9, shortestTtl: 600 };
+  const { history, replay, serve } = await liveHistory('builder', options);
+  await history.call('kv/put', { key: base64('large'), value: base64('x'.repeat(5_000_000)) });
+  await touchKeysTwice(history);
+  const revision = await history.note();
+  await history.close();
+  expect(revision).toBeGreaterThan(10 ** 9);
+  expect(await replay(history.changes, { forgetBefore: () => Infinity })).toBe(revision);
+  expect([await serve((etcd) => hashAt(etcd, revision))]).toEqual(history.hashes);
 });
 
 describe('a replay in batches', () => {

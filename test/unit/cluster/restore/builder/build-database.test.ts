@@ -135,3 +135,12 @@ test.each([
   await replay(writes, { etcdVersion, forgetBefore: () => Infinity });
   expect(await readCompactionMark(file)).toBe(mark);
 });
+
+test('keys that differ only in their length, order or last byte are told apart', async () => {
+  const { replay } = await emptyDatabase();
+  const long = [255, 256, 300].flatMap((length) =>
+    ['a', 'b'].map((end) => 'x'.repeat(length) + end),
+  );
+  const names = ['\0', '\0\0', 'ab', 'ba', 'aa', 'bb', ...long];
+  expect(await replay([1, 2].map((version) => names.map((name) => put(name, version))))).toBe(3);
+});
