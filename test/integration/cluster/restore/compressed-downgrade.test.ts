@@ -117,42 +117,44 @@ describe.skipIf(!hasCommit(commit))('0.5.0 and a compressed, encrypted snapshot'
   });
 
   test.each([
-    { compressed: 1, isOldKept: false },
-    { compressed: 2, isOldKept: false },
-    { compressed: 3, isOldKept: true },
-  ])('S1: pruning hides none of $compressed from it', async ({ compressed, isOldKept }) => {
-    const load = (name: string) => import(join(source, `src/cluster/backup/listing/${name}.ts`));
-    const { Catalogue } = await load('read-catalogue');
-    const { BackupReader } = await load('backup-reader');
-    const [store, key, { signal }] = [new MemoryStore().open(), keyOf(1), new AbortController()];
-    let step = 0;
-    const save = async (compression: 'gzip' | 'none', more: RecordOverrides) => {
-      step += 1;
-      const place = { takenAtMs: NOW_MS - (10 - step) * 1_000, revision: 100 * step };
-      const record = buildRecord({ ...place, gossipLabel: 'prod', ...more });
-      const listing = await new OwnCatalogue(store).list({ signal });
-      const past = storedLineageState(listing, record.lineage);
-      return saveSnapshot({ ...smallSnapshotLike(record), past, store, key, compression });
-    };
-    const { id: snapshotId, lineage, revision } = await save('none', {});
-    const restored = { lineage: 'elm', parent: { lineage, snapshotId, revision } };
-    const old = await save('none', restored);
-    for (let count = 0; count < compressed; count += 1) await save('gzip', restored);
-    await pruneStore(new OwnCatalogue(store), {
-      ...{ signal, lineage: 'elm', nowMs: NOW_MS, force: true, keys: [key] },
-      ...{ policy: { ...defaultPolicy, count: 1 }, underTestId: isOldKept ? old.id : null },
-    });
-    const snapshots = { catalogue: new Catalogue(store), keys: [key] };
-    const backup = await BackupReader.open(snapshots, { signal });
-    const request = { kind: 'latest', ...(isOldKept && { from: old.id }) };
-    const nodes = { gossipLabel: 'prod', peerUrls: [], names: [] };
-    expect(
-      await backup.plan(request, { lineages: [], nodes, etcdVersion: '3.6.14' }),
-    ).toMatchObject({
-      kind: 'refusal',
-      message: expect.stringMatching(unsupported),
-    });
-  });
+    { compressed: 1, isOldKept: false, refusal: /cannot tell which to restore: oak, elm/ },
+    { compressed: 2, isOldKept: false, refusal: unsupported },
+    { compressed: 3, isOldKept: true, refusal: unsupported },
+  ])(
+    'S1: pruning hides none of $compressed from it',
+    async ({ compressed, isOldKept, refusal }) => {
+      const load = (name: string) => import(join(source, `src/cluster/backup/listing/${name}.ts`));
+      const { Catalogue } = await load('read-catalogue');
+      const { BackupReader } = await load('backup-reader');
+      const [store, key, { signal }] = [new MemoryStore().open(), keyOf(1), new AbortController()];
+      let step = 0;
+      const save = async (compression: 'gzip' | 'none', more: RecordOverrides) => {
+        step += 1;
+        const place = { takenAtMs: NOW_MS - (10 - step) * 1_000, revision: 100 * step };
+        const record = buildRecord({ ...place, gossipLabel: 'prod', ...more });
+        const listing = await new OwnCatalogue(store).list({ signal });
+        const past = storedLineageState(listing, record.lineage);
+        return saveSnapshot({ ...smallSnapshotLike(record), past, store, key, compression });
+      };
+      const { id: snapshotId, lineage, revision } = await save('none', {});
+      const restored = { lineage: 'elm', parent: { lineage, snapshotId, revision } };
+      const old = await save('none', restored);
+      for (let count = 0; count < compressed; count += 1) await save('gzip', restored);
+      await pruneStore(new OwnCatalogue(store), {
+        ...{ signal, lineage: 'elm', nowMs: NOW_MS, force: true, keys: [key] },
+        ...{ policy: { ...defaultPolicy, count: 1 }, underTestId: isOldKept ? old.id : null },
+      });
+      const snapshots = { catalogue: new Catalogue(store), keys: [key] };
+      const backup = await BackupReader.open(snapshots, { signal });
+      const request = { kind: 'latest', ...(isOldKept && { from: old.id }) };
+      expect(
+        await backup.plan(request, { lineages: [lineage], etcdVersion: '3.6.14' }),
+      ).toMatchObject({
+        kind: 'refusal',
+        message: expect.stringMatching(refusal),
+      });
+    },
+  );
 
   test('S1: a node neither passes over it nor prunes it, and keeps backing up', async () => {
     const { node, shelf, flags, put, until, snapshot, latest } = prepare();
