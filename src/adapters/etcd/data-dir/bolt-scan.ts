@@ -163,8 +163,10 @@ export class BoltScan {
     }
     const length = (after - first) * pageSize;
     if (length > this.#window.byteLength) this.#window = new DataView(new ArrayBuffer(length));
+    // Node.js 24 rejects a DataView once it has optimized `readSync`.
+    const bytes = new Uint8Array(this.#window.buffer);
     for (let done = 0; done < length; ) {
-      const read = readSync(this.#fd, this.#window, done, length - done, first * pageSize + done);
+      const read = readSync(this.#fd, bytes, done, length - done, first * pageSize + done);
       if (read === 0) throw new InvalidDatabase(`it ends within page ${first}`);
       done += read;
     }
