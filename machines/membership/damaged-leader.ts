@@ -3,7 +3,7 @@ import { isNodeOfMember, leaderStatus, memberName } from '../quorum.ts';
 import type { Refusal } from '../rules.ts';
 import type { ClusterEvidence } from './evidence.ts';
 import { isAliveOrSuspect } from './liveness.ts';
-import { chooseNextLeader } from './switchover.ts';
+import { chooseNextLeader, followedLeader } from './switchover.ts';
 
 type LeaderChange =
   | { readonly kind: 'transfer'; readonly to: Member }
@@ -20,12 +20,14 @@ export function replaceDamagedLeader({
 }: Pick<ClusterEvidence, 'members' | 'statuses' | 'peers'>): LeaderChange | null {
   const damaged = peers.filter((peer) => peer.isDamaged && isAliveOrSuspect(peer));
   const intact = members.filter((member) => !damaged.some((peer) => isNodeOfMember(peer, member)));
-  const leader = members.find(({ id }) => id === leaderStatus(statuses)?.memberId);
+  const answering = leaderStatus(statuses)?.memberId;
+  const leaderId = answering ?? followedLeader({ members, statuses });
+  const leader = members.find(({ id }) => id === leaderId);
   if (leader === undefined || intact.includes(leader)) return null;
   const to = chooseNextLeader({ members: intact, statuses }, leader.id);
-  if (to !== undefined) return { kind: 'transfer', to };
+  if (to !== undefined && answering !== undefined) return { kind: 'transfer', to };
   const sentence =
-    `a new member would copy the damaged data of the leader, ${memberName(leader)}, and no ` +
-    'intact voter answers. Make its client port reachable, or transfer leadership to it';
+    `a new member would copy the damaged data of the leader, ${memberName(leader)}, and e2d ` +
+    'cannot transfer leadership. Make the client ports of the leader and an intact voter reachable';
   return { kind: 'refused', refusal: { rule: 'S38', sentence } };
 }
