@@ -236,10 +236,7 @@ describe('a snapshot of a large database', () => {
         },
       }),
     };
-    // etcd 3.4 has no metric for defragmentations, and can only be seen to stall.
-    await expect(saveSnapshot(optionsFor(stuck))).rejects.toThrow(
-      process.env['TEST_ETCD_VERSION']?.startsWith('3.4.') ? 'is unresponsive' : 'is defragmenting',
-    );
+    await expect(saveSnapshot(optionsFor(stuck))).rejects.toThrow('etcd is defragmenting');
     await defragmented;
     await endpoint.linearizableRead({ timeoutMs: 60_000 });
   });
