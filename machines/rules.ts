@@ -61,6 +61,7 @@ export const rules = {
   S36: 'Watching etcd does not stop it.',
   S37: 'Following the advice of e2d never deletes an application’s keys without a preview.',
   S38: 'One member is not the cluster.',
+  S39: 'An undo changes only what the mistake changed.',
 } as const;
 
 export type RuleId = keyof typeof rules;

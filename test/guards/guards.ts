@@ -36,6 +36,7 @@ import { sizeGuards } from './size-guards.ts';
 import { splitGuards } from './split-guards.ts';
 import { streamGuards } from './stream-guards.ts';
 import { undoneRestoreGuards } from './undone-restore-guards.ts';
+import { undoGuards } from './undo-guards.ts';
 import { usageGuards } from './usage-guards.ts';
 import { verificationGuards } from './verification-guards.ts';
 import { versionGuards } from './version-guards.ts';
@@ -66,6 +67,7 @@ export const guards: readonly Guard[] = [
   ...gateGuards,
   ...hashingGuards,
   ...usageGuards,
+  ...undoGuards,
   ...corpusGuards,
   ...sizeGuards,
   ...helmUpgradeGuards,

@@ -29,7 +29,9 @@ export type KubernetesValue =
 
 export const PROTOBUF_PREFIX = 'k8s\0';
 export const CBOR_PREFIX = '\xd9\xd9\xf7';
-const ENCRYPTED_PREFIX = /^k8s:enc:([a-z0-9]+):(v\d+):([^:]+):/;
+/** A colon ends the key's name, except in the timestamp with which k3s and RKE2 end their names. */
+const ENCRYPTED_PREFIX =
+  /^k8s:enc:([a-z0-9]+):(v\d+):([^:]+T\d\d:\d\d:\d\d(?:Z|[+-]\d\d:\d\d)|[^:]+):/;
 const MAX_PREFIX_BYTES = 512;
 
 function startOf(value: Uint8Array): string {

@@ -15,11 +15,14 @@ const ownerSchema = z.object({
   controller: lenient(z.boolean()),
 });
 
+const conditionSchema = z.object({ type: text, status: text, message: text });
+
 const summarySchema = z.object({
   metadata: z.object({
     namespace: text,
     uid: text,
     deletionTimestamp: text,
+    finalizers: lenient(z.array(z.string())),
     labels: lenient(z.record(z.string(), z.string())),
     ownerReferences: lenient(z.array(ownerSchema)),
   }),
@@ -41,7 +44,17 @@ const summarySchema = z.object({
       persistentVolumeReclaimPolicy: text,
     }),
   ),
-  status: lenient(z.object({ phase: text })),
+  status: lenient(
+    z
+      .object({ phase: text, conditions: lenient(z.array(conditionSchema)) })
+      .transform(({ phase, conditions }) => ({
+        phase,
+        // A namespace reports the finalizers of the objects in it.
+        remainingFinalizers: conditions?.find(
+          ({ type, status }) => type === 'NamespaceFinalizersRemaining' && status === 'True',
+        )?.message,
+      })),
+  ),
 });
 
 /** The fields that decide whether and when an object can be restored. */
@@ -78,4 +91,12 @@ export function ownersOf({ object }: InspectedValue) {
 /** Kubernetes deletes an object with a `deletionTimestamp` as soon as its finalizers allow. */
 export function isMarkedForDeletion(value: InspectedValue | undefined): boolean {
   return value?.object?.metadata.deletionTimestamp !== undefined;
+}
+
+/** Returns a sentence that says what a deletion waits for, after a space. Empty if unknown. */
+export function describeFinalizers(value: InspectedValue | undefined): string {
+  const { metadata, status } = value?.object ?? {};
+  if (status?.remainingFinalizers) return ` ${status.remainingFinalizers}.`;
+  const names = metadata?.finalizers ?? [];
+  return names.length === 0 ? '' : ` It waits for the finalizer ${names.join(' and ')}.`;
 }

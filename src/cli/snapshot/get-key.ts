@@ -68,7 +68,9 @@ function notRestoredError({ verdict }: PlannedKey, invocation: Invocation): E2dE
   const restoreKeys = { command: { ...command, words: ['snapshot', 'restore-keys'] }, flags, args };
   if (verdict.action !== 'refuse' || ['changed', 'terminating'].includes(verdict.reason)) {
     const overwrite = commandLineWith('--overwrite', restoreKeys, ['put', 'output']);
-    return new E2dError(`The key ${name} already exists in the cluster, so nothing was written.`, {
+    const isDeleting = verdict.action === 'refuse' && verdict.reason === 'terminating';
+    const message = `The key ${name} already exists in the cluster, so nothing was written.`;
+    return new E2dError(isDeleting ? `${message} ${sanitize(verdict.message)}` : message, {
       code: 'E2D_KEY_EXISTS',
       remedy: `To replace its value, run: ${overwrite}`,
     });
@@ -77,6 +79,10 @@ function notRestoredError({ verdict }: PlannedKey, invocation: Invocation): E2dE
   if (verdict.reason === 'rejected') {
     const remedy = "Raise etcd's max-request-bytes, and run the command again.";
     return new E2dError(message, { code: 'E2D_ETCD_FAILED', remedy });
+  }
+  if (verdict.reason === 'claim-missing') {
+    const remedy = 'Run "e2d undo", which brings a volume back together with its claim.';
+    return new E2dError(message, { code: 'E2D_KEYS_INCOMPLETE', remedy });
   }
   const remedy =
     verdict.reason === 'deleted-again'

@@ -7,6 +7,7 @@ import {
 import {
   type KeySource,
   readKeySource,
+  requireOneMistake,
   unmatchedSelectors,
 } from '../../cluster/restore-keys/key-source.ts';
 import { planKeys, refuseNewConflicts } from '../../cluster/restore-keys/plan-keys.ts';
@@ -95,6 +96,7 @@ async function restore(context: Restore): Promise<number> {
   const groups = await progress.during('Comparing', () =>
     planKeys(source.values, keys, options, signal, progress.counter('key')),
   );
+  requireOneMistake(source, groups.flat());
   const rows = [groups.flat(), unmatchedSelectors(selector, source)].flat();
   const [isDryRun, isJson] = [isOn('dry-run', invocation), isOn('json', invocation)];
   const preview = () =>
@@ -123,7 +125,7 @@ async function restore(context: Restore): Promise<number> {
   );
   const [step, flags] = needsForce
     ? [
-        'Check that the EncryptionConfiguration of every API server has that key, or that the KMS plugin has its key ID',
+        'Check that the EncryptionConfiguration of every API server has that key or provider, or that the KMS plugin has its key ID',
         ['--force'],
       ]
     : ['Resolve the problems above', []];

@@ -1,5 +1,6 @@
 import type { RawKeys } from '../../adapters/etcd/client/raw-keys.ts';
 import {
+  describeFinalizers,
   type InspectedValue,
   inspectValue,
   isKubernetesValue,
@@ -14,6 +15,7 @@ import {
 } from '../../adapters/kubernetes/storage-key.ts';
 import {
   addWarning,
+  cancelsDeletion,
   isWritten,
   type PlannedKey,
   type RestoreOptions,
@@ -66,6 +68,7 @@ export async function checkConflicts(
       addWarning(plannedKey, uncheckedWarnings[plannedKey.stored.hides]);
   }
   await checkEncryptionKeys(written, check);
+  await checkUnencrypted(objects(), check);
   for (const object of objects()) await checkNamespace(object, check);
   await checkServices(
     objects().filter(({ resource }) => resource === resources.services),
@@ -109,7 +112,7 @@ async function checkEncryptionKeys(keys: readonly PlannedKey[], check: Check): P
     if (prefix === null) continue;
     if (unseen.size === 0) return;
     for await (const [, { value }] of check.cluster.scan(prefix)) {
-      if (value.toString('latin1', 0, 8) !== 'k8s:enc:') continue;
+      if (!isEncrypted(value)) continue;
       unseen.delete((await inspectValue(value)).encryptionKey);
       if (unseen.size === 0) return;
     }
@@ -120,6 +123,35 @@ async function checkEncryptionKeys(keys: readonly PlannedKey[], check: Check): P
       'If the API server cannot decrypt it, listing this resource fails in all namespaces.';
     refuseUnlessForced(planned, { reason: 'encryption-key-unknown', message }, check);
   }
+}
+
+function isEncrypted(value: Buffer): boolean {
+  return value.toString('latin1', 0, 8) === 'k8s:enc:';
+}
+
+/** S39: without the provider `identity`, the API server cannot read an unencrypted value either. */
+async function checkUnencrypted(objects: readonly PlannedObject[], check: Check): Promise<void> {
+  const isAllEncrypted = new Map<string, boolean>();
+  for (const { root, resource, planned } of objects) {
+    if (planned.stored.encryptionKey !== undefined) continue;
+    const prefix = `${root}/${resource}/`;
+    if (!isAllEncrypted.has(prefix))
+      isAllEncrypted.set(prefix, await hasOnlyEncrypted(prefix, check));
+    if (!isAllEncrypted.get(prefix)) continue;
+    const message =
+      'It is not encrypted, but all live values of its resource are. If the API server no longer ' +
+      'has the provider "identity", listing this resource fails in all namespaces.';
+    refuseUnlessForced(planned, { reason: 'encryption-key-unknown', message }, check);
+  }
+}
+
+async function hasOnlyEncrypted(prefix: string, { cluster }: Check): Promise<boolean> {
+  let hasValues = false;
+  for await (const [, { value }] of cluster.scan(prefix)) {
+    if (!isEncrypted(value)) return false;
+    hasValues = true;
+  }
+  return hasValues;
 }
 
 async function checkNamespace(object: PlannedObject, check: Check): Promise<void> {
@@ -134,9 +166,13 @@ async function checkNamespace(object: PlannedObject, check: Check): Promise<void
         'deletes everything in it again. Then pass an earlier --at.',
     );
   }
-  // Overwriting the namespace does not stop a deletion that its controller has begun.
-  if (isMarkedForDeletion(await check.liveValue(key))) {
-    const message = `Kubernetes is still deleting the namespace ${namespace}. Wait until it is gone.`;
+  const [live, ofNamespace] = [await check.liveValue(key), check.planned.get(key)];
+  if (ofNamespace !== undefined && cancelsDeletion(ofNamespace)) {
+    if (ofNamespace !== planned) planned.needs = ofNamespace;
+  } else if (isMarkedForDeletion(live)) {
+    const message =
+      `Kubernetes is still deleting the namespace ${namespace}.${describeFinalizers(live)} To ` +
+      'cancel that now, run "e2d undo", or restore the namespace too, with --overwrite.';
     refuseUnlessForced(planned, { reason: 'namespace-terminating', message }, check);
   } else if ((await valueAfterRestore(key, check)) === undefined) {
     const message = `The namespace ${namespace} does not exist. Create or restore it first.`;

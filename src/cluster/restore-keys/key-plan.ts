@@ -1,6 +1,9 @@
 import type { Revision } from '../../adapters/etcd/client/endpoint.ts';
 import type { LiveValue } from '../../adapters/etcd/client/raw-keys.ts';
-import type { InspectedValue } from '../../adapters/kubernetes/object-summary.ts';
+import {
+  type InspectedValue,
+  isMarkedForDeletion,
+} from '../../adapters/kubernetes/object-summary.ts';
 import type { Selector } from './selector.ts';
 import type { StoredValue } from './stored-values.ts';
 
@@ -22,6 +25,7 @@ export type RefusalReason =
   | 'owner-missing'
   | 'address-in-use'
   | 'volume-in-use'
+  | 'claim-missing'
   | 'encryption-key-unknown'
   | 'changed'
   | 'lease-expired'
@@ -33,14 +37,21 @@ export type Verdict =
   | { readonly action: 'skip'; readonly reason: SkipReason }
   | { readonly action: 'refuse'; readonly reason: RefusalReason; readonly message: string };
 
+export interface LiveSummary extends Pick<LiveValue, 'modRevision'>, InspectedValue {
+  /** Set only if the key was changed after it was created. */
+  readonly createRevision?: Revision;
+}
+
 export interface PlannedKey {
   /** In latin1. */
   readonly key: string;
   readonly stored: StoredValue;
   /** Without its value, because a restore can find millions of keys in the cluster. */
-  readonly live: (Pick<LiveValue, 'modRevision'> & InspectedValue) | undefined;
+  readonly live: LiveSummary | undefined;
   /** The lease to attach the key to. */
   readonly leaseId?: string | undefined;
+  /** The key without which this one must not be written. It comes earlier in the order. */
+  needs?: PlannedKey;
   /** Later checks and the write can change it. */
   verdict: Verdict;
   /** The revision at which the restore wrote it. */
@@ -70,6 +81,11 @@ export interface RestoreOptions {
 /** Tells whether the restore will write this key. */
 export function isWritten({ verdict }: Pick<PlannedKey, 'verdict'>): boolean {
   return verdict.action === 'create' || verdict.action === 'overwrite';
+}
+
+/** Tells whether the restore will replace an object that Kubernetes is deleting. */
+export function cancelsDeletion(planned: PlannedKey): boolean {
+  return planned.verdict.action === 'overwrite' && isMarkedForDeletion(planned.live);
 }
 
 /** Returns the value that the key will have after the restore, if any. */

@@ -38,6 +38,10 @@ export function groupByOwner(
       ({ uid, name }) =>
         byUid.get(uid) ?? encrypted.get(`${namespace}/${name}`) ?? encrypted.get(name) ?? [],
     );
+    // A volume is written with its claim, like a dependent.
+    const claimUid = planned.stored.object?.spec?.claimRef?.uid;
+    const claim = claimUid === undefined ? undefined : byUid.get(claimUid);
+    if (claim !== undefined) owners.push(claim);
     if (owners.length > 0) waitingFor.set(planned, owners.length);
     for (const owner of owners) {
       if (!dependents.has(owner)) dependents.set(owner, []);
@@ -66,10 +70,15 @@ export function groupByOwner(
     const hasOwner = ownersOf(owner.stored).some(
       ({ uid }) => byUid.get(uid)?.verdict.action === 'create',
     );
-    if (hasOwner && isWritten(owner) && owned.some(isWritten)) addWarning(owner, chainWarning);
+    const hasDependent = owned.some((one) => isWritten(one) && ownersOf(one.stored).length > 0);
+    if (hasOwner && isWritten(owner) && hasDependent) addWarning(owner, chainWarning);
   }
   return groups;
 }
+
+export const restartSteps =
+  'On each control plane node, run "crictl stop $(crictl ps -q --name kube-controller-manager)", ' +
+  'or restart the service of k3s. Deleting its pod with kubectl does not restart it.';
 
 /**
  * If the garbage collector sees a dependent before its owner, it checks that owner's own owners,
@@ -77,7 +86,7 @@ export function groupByOwner(
  */
 const chainWarning =
   'It has both an owner and dependents, so the garbage collector may delete it again. To ' +
-  'prevent that, restart kube-controller-manager before the restore.';
+  `prevent that, restart kube-controller-manager before the restore. ${restartSteps}`;
 
 /**
  * The owners of an encrypted object are unknown, so it follows every object that could be one.

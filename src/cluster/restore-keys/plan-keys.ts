@@ -4,6 +4,7 @@ import {
   type RawKeys,
 } from '../../adapters/etcd/client/raw-keys.ts';
 import {
+  describeFinalizers,
   inspectValue,
   isKubernetesValue,
   isMarkedForDeletion,
@@ -12,10 +13,14 @@ import { resources } from '../../adapters/kubernetes/resources.ts';
 import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
 import { inParallel } from '../../base/clock/in-parallel.ts';
 import { checkConflicts } from './check-conflicts.ts';
+import { checkVolumes } from './check-volumes.ts';
 import { inBatches } from './in-batches.ts';
 import {
+  addWarning,
+  cancelsDeletion,
   isWritten,
   type KeyGroup,
+  type LiveSummary,
   type OnProgress,
   type PlannedKey,
   type RestoreOptions,
@@ -38,6 +43,9 @@ function skip(reason: SkipReason): Verdict {
   skips.set(reason, verdict);
   return verdict;
 }
+
+const finalizerWarning =
+  'Finalizers may already have destroyed things outside etcd, such as volumes or load balancers.';
 
 /**
  * Decides what to do with each stored key, by comparing it with the running cluster. Returns groups
@@ -78,7 +86,14 @@ export async function planKeys(
     onProgress?.(planned.length, values.size);
   }
   await checkConflicts(planned, cluster, options);
-  return groupByOwner(planned, options);
+  const groups = groupByOwner(planned, options);
+  await checkVolumes(planned, cluster, options);
+  for (const one of planned.filter(cancelsDeletion))
+    addWarning(
+      one,
+      `This cancels its deletion.${describeFinalizers(one.live)} ${finalizerWarning}`,
+    );
+  return groups;
 }
 
 /**
@@ -115,10 +130,22 @@ export async function refuseNewConflicts(
   await check(written.filter(isOfKubernetes));
 }
 
-async function summaryOf({ modRevision, value }: LiveValue): Promise<PlannedKey['live']> {
+async function summaryOf({ createRevision, modRevision, value }: LiveValue): Promise<LiveSummary> {
   const inspected = await inspectValue(value);
+  const revisions =
+    createRevision === modRevision ? { modRevision } : { modRevision, createRevision };
   // An object literal with a spread reserves memory for more fields.
-  return isKubernetesValue(inspected) ? { modRevision, ...inspected } : { modRevision };
+  return isKubernetesValue(inspected) ? { ...revisions, ...inspected } : revisions;
+}
+
+/** S37: waiting can lose a volume, so it is advised only for a Pod, which the kubelet stops anyway. */
+export function stillDeleting(key: string, live: LiveSummary, root: string): Verdict {
+  const advice =
+    parseObjectKey(key, root)?.resource === 'pods'
+      ? 'The deletion of a Pod cannot be cancelled. Wait until it is gone.'
+      : 'To cancel the deletion now, pass --overwrite. If it finishes, data may be destroyed.';
+  const message = `Kubernetes is still deleting it.${describeFinalizers(live)} ${advice}`;
+  return { action: 'refuse', reason: 'terminating', message };
 }
 
 function verdictOf(
@@ -133,12 +160,7 @@ function verdictOf(
   }
   if (liveValue?.equals(stored.value)) return skip('unchanged');
   if (live !== undefined && !overwrite) {
-    if (!isMarkedForDeletion(live)) return skip('exists');
-    // Overwriting a namespace does not stop its deletion.
-    const isNamespace = parseObjectKey(key, selector.root)?.resource === 'namespaces';
-    const alternative = isNamespace ? '' : ', or pass --overwrite';
-    const message = `Kubernetes is still deleting it. Wait until it is gone${alternative}.`;
-    return { action: 'refuse', reason: 'terminating', message };
+    return isMarkedForDeletion(live) ? stillDeleting(key, live, selector.root) : skip('exists');
   }
   if (stored.leaseId !== leaseId && !includeExpired) return skip('lease-expired');
   return live === undefined ? create : overwriteLive;

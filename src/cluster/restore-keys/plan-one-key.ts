@@ -6,7 +6,7 @@ import { catchUpWithCluster } from './await-backup.ts';
 import { readBeforeDeletion } from './find-deletion.ts';
 import { addWarning, type PlannedKey } from './key-plan.ts';
 import { readKey } from './last-value.ts';
-import { planKeys } from './plan-keys.ts';
+import { planKeys, stillDeleting } from './plan-keys.ts';
 import type { RestoreContext, RestoreRequest } from './request.ts';
 import { isReserved } from './selector.ts';
 import type { StoredValue } from './stored-values.ts';
@@ -17,7 +17,7 @@ const putOptions = {
   includeExpired: true,
   includeReserved: true,
   force: true,
-  neverForced: ['encryption-key-unknown', 'namespace-terminating'],
+  neverForced: ['encryption-key-unknown', 'namespace-terminating', 'claim-missing'],
 } as const;
 
 /** Plans the write of `get-key --put`. The request must select only the key `name`. */
@@ -33,7 +33,10 @@ export async function planOneKey(
   const stored = await readVersion(name, request, context, { waits: !live.has(key) });
   const existing = live.get(key);
   if (existing !== undefined) {
-    const verdict = { action: 'skip', reason: 'exists' } as const;
+    const summary = { ...existing, ...(await inspectValue(existing.value)) };
+    const verdict = isMarkedForDeletion(summary)
+      ? stillDeleting(key, summary, request.selector.root)
+      : ({ action: 'skip', reason: 'exists' } as const);
     return { key, stored, live: existing, verdict, warnings: [] };
   }
   const options = { ...putOptions, selector: request.selector };

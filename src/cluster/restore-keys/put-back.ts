@@ -16,12 +16,14 @@ import { pause } from '../../base/clock/pause.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
 import {
   addWarning,
+  cancelsDeletion,
   isWritten,
   type KeyGroup,
   type OnProgress,
   type PlannedKey,
   type Verdict,
 } from './key-plan.ts';
+import { restartSteps } from './owners.ts';
 import type { RestoreContext } from './request.ts';
 import { printableKey } from './selector.ts';
 
@@ -40,6 +42,7 @@ export async function putBack(
   context: Context,
   onProgress?: OnProgress,
 ): Promise<void> {
+  await cancelSweeps(groups, context);
   await writeKeys(groups, context.keys, onProgress);
   const objects = groups
     .flat()
@@ -53,6 +56,21 @@ export async function putBack(
         `${textOf(error).replace(/\.$/, '')}. Check them with kubectl.`,
     );
   });
+}
+
+/**
+ * A controller that empties a namespace or a definition notices a cancellation only between two
+ * passes. The pass that is under way would delete the restored contents again.
+ */
+async function cancelSweeps(groups: readonly KeyGroup[], context: Context): Promise<void> {
+  const swept = groups
+    .flat()
+    .filter(cancelsDeletion)
+    .filter(({ key }) => /\/(namespaces|customresourcedefinitions)\/[^/]+$/.test(key));
+  if (swept.length === 0) return;
+  await writeKeys(swept, context.keys);
+  context.inform('Waiting for Kubernetes to notice that the deletion is cancelled.');
+  await pause(checkAfterMs, systemClock, context.signal);
 }
 
 /** Reads the objects until a check finds no new loss, because a deletion spreads to dependents. */
@@ -92,7 +110,7 @@ function reportLoss(planned: PlannedKey, fate: 'deleted' | 'replaced', { warn }:
   const cause = mayHaveOwner
     ? 'It was deleted again after the restore, probably by the garbage collector, which ' +
       'remembers deleted owners. Check that its owner exists, and restart the active ' +
-      'kube-controller-manager.'
+      `kube-controller-manager. ${restartSteps}`
     : 'It was deleted again after the restore. It has no owner, so find the controller or ' +
       'client that deletes it, and stop that.';
   const replaced = ' A new object now has its name. Delete that object first.';
@@ -114,7 +132,8 @@ export async function writeKeys(
   cluster: Cluster,
   onProgress?: OnProgress,
 ): Promise<void> {
-  const writtenOf = (group: KeyGroup) => ('key' in group ? [group] : group).filter(isWritten);
+  const writtenOf = (group: KeyGroup) =>
+    ('key' in group ? [group] : group).filter((one) => isWritten(one) && !one.writtenAt);
   const total = groups.reduce((sum, group) => sum + writtenOf(group).length, 0);
   let batch: PlannedKey[] = [];
   let [batchBytes, done] = [0, 0];
@@ -143,7 +162,14 @@ function fitsInRequest(count: number, bytes: number): boolean {
 }
 
 /** A transaction fails as a whole, so a failed one is halved until the failing key is isolated. */
-async function writeBatch(batch: readonly PlannedKey[], cluster: Cluster): Promise<void> {
+async function writeBatch(keys: readonly PlannedKey[], cluster: Cluster): Promise<void> {
+  for (const planned of keys) {
+    // S39: a volume that arrives without its claim is destroyed.
+    if (planned.needs === undefined || isWritten(planned.needs)) continue;
+    const message = `It needs ${printableKey(planned.needs.key)}, which was not written.`;
+    planned.verdict = { action: 'refuse', reason: 'changed', message };
+  }
+  const batch = keys.filter(isWritten);
   const [first] = batch;
   if (first === undefined) return;
   if (fitsInRequest(batch.length, bytesOf(batch))) {

@@ -125,12 +125,49 @@ test('checks for conflicts again after the confirmation', async () => {
   const object = JSON.stringify({ apiVersion: 'v1', kind: 'Secret', metadata: {} });
   const { call } = await commandsFor([first, { 1: putOf(key, object) }]);
   const live = new Map([['/registry/namespaces/shop', { value: Buffer.from(object) }]]);
-  const keys = { read: async () => live } as unknown as RawKeys;
+  const keys = { read: async () => live, scan: () => [] } as unknown as RawKeys;
   vi.mocked(withRawKeys).mockImplementation((_, __, work) => work(keys));
   vi.mocked(confirm).mockImplementationOnce(async () => live.clear());
   const { exit, err } = await call('restore-keys', key, '--at', '11');
   expect(exit).toBe(1);
   expect(err).toMatch(/^not restored .*The namespace shop does not exist/m);
+});
+
+test('S39: asks which value is meant if a key was deleted, created again and changed', async () => {
+  useEmptySnapshot();
+  const put = (value: string, version = 1) => ({ ...putOf('/s', value), version });
+  const changes = { 1: put('leaked'), 2: del('/s'), 3: put('good'), 4: put('typo', 2) };
+  const { call } = await commandsFor([first, changes]);
+  const live = { value: Buffer.from('typo'), createRevision: '13', modRevision: '14' };
+  const putAll = vi.fn(async (_: object) => '15');
+  const keys = { read: async () => new Map([['/s', live]]), putAll } as unknown as RawKeys;
+  vi.mocked(withRawKeys).mockImplementation((_, __, work) => work(keys));
+  const { exit, err } = await call('restore-keys', '/s', '--overwrite', '--yes');
+  expect([exit, putAll.mock.calls]).toEqual([1, []]);
+  const [, at = ''] = /last change, pass --at (\d+)/.exec(err) ?? [];
+  await call('restore-keys', '/s', '--overwrite', '--yes', '--at', at);
+  expect(putAll.mock.calls).toMatchObject([[[{ value: Buffer.from('good') }]]]);
+});
+
+test.each([
+  ['is gone', {}, 'would destroy its data'],
+  ['itself is being deleted', { deletionTimestamp: 'then' }, 'To cancel the deletion now'],
+])('S39: get-key --put writes no volume whose claim or which %s', async (_, marks, text) => {
+  const key = '/registry/persistentvolumes/v';
+  const claimRef = { namespace: 'shop', name: 'a', uid: 'a' };
+  const spec = { claimRef, persistentVolumeReclaimPolicy: 'Delete' };
+  const volume = (metadata: object) =>
+    JSON.stringify({ apiVersion: 'v1', kind: 'V', metadata, spec });
+  const { call } = await commandsFor([first, { 1: putOf(key, volume({})) }]);
+  const live = new Map(
+    'deletionTimestamp' in marks ? [[key, { value: Buffer.from(volume(marks)) }]] : [],
+  );
+  const keys = { read: async () => live, scan: () => [] } as unknown as RawKeys;
+  vi.mocked(withRawKeys).mockImplementation((_, __, work) => work(keys));
+  expect(await call('get-key', key, '--put')).toMatchObject({
+    exit: 1,
+    err: expect.stringContaining(text),
+  });
 });
 
 test('the remedies for an encrypted namespace do not restore it empty or fail again', async () => {

@@ -1,0 +1,66 @@
+import type { RawKeys } from '../../adapters/etcd/client/raw-keys.ts';
+import {
+  type InspectedValue,
+  inspectValue,
+  isMarkedForDeletion,
+} from '../../adapters/kubernetes/object-summary.ts';
+import { resources } from '../../adapters/kubernetes/resources.ts';
+import {
+  isWritten,
+  type PlannedKey,
+  type RestoreOptions,
+  refuseUnlessForced,
+  valueAfter,
+} from './key-plan.ts';
+import { printableKey } from './selector.ts';
+
+/**
+ * S39: Kubernetes destroys the data of a volume whose claim is gone, unless its policy is `Retain`.
+ * This check comes last, because any other one can refuse the claim.
+ */
+export async function checkVolumes(
+  keys: readonly PlannedKey[],
+  cluster: Pick<RawKeys, 'read'>,
+  options: RestoreOptions,
+): Promise<void> {
+  const { root } = options.selector;
+  const under = (resource: string) =>
+    keys.filter(({ key }) => key.startsWith(`${root}/${resource}/`));
+  const claims = new Map(under(resources.claims).map((claim) => [claim.key, claim]));
+  for (const volume of under(resources.volumes).filter(isWritten)) {
+    const refuse = (message: string) =>
+      refuseUnlessForced(volume, { reason: 'claim-missing', message }, options);
+    const { object, encryptionKey } = volume.stored;
+    if (encryptionKey !== undefined) refuse(encryptedMessage);
+    const { claimRef, persistentVolumeReclaimPolicy: policy = 'Retain' } = object?.spec ?? {};
+    if (!claimRef?.uid || policy === 'Retain') continue;
+    const key = `${root}/${resources.claims}/${claimRef.namespace}/${claimRef.name}`;
+    const claim = claims.get(key);
+    if (!keepsBound(claim ? valueAfter(claim) : await readLive(key, cluster), claimRef.uid)) {
+      refuse(
+        `Its reclaim policy is ${policy}, and its claim is gone, so Kubernetes would destroy its ` +
+          `data. Restore it together with ${printableKey(key)}.`,
+      );
+    } else if (claim !== undefined && isWritten(claim)) {
+      volume.needs = claim;
+      // The controller looks for the claim of a released volume only in its cache, which lags.
+      if (['Released', 'Failed'].includes(object?.status?.phase ?? '')) refuse(releasedMessage);
+    }
+  }
+}
+
+const encryptedMessage =
+  'It is encrypted, so e2d cannot see its claim or its reclaim policy. Without the claim, ' +
+  'Kubernetes may destroy its data. Restore the claim first, and then pass --force.';
+const releasedMessage =
+  'It was already released, so Kubernetes has destroyed its data or would do so. If the data ' +
+  'still exists, restore the volume from a point in time when it was bound.';
+
+async function readLive(key: string, cluster: Pick<RawKeys, 'read'>) {
+  const live = (await cluster.read([key])).get(key);
+  return live && inspectValue(live.value);
+}
+
+function keepsBound(claim: InspectedValue | undefined, uid: string): boolean {
+  return claim?.object?.metadata.uid === uid && !isMarkedForDeletion(claim);
+}

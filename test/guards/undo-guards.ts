@@ -1,0 +1,36 @@
+import type { Guard } from './guard.ts';
+
+const file = 'test/unit/cluster/restore-keys/dangerous-writes.test.ts';
+
+export const undoGuards: readonly Guard[] = [
+  {
+    id: 'S39-unencrypted-value',
+    rule: 'S39',
+    guard: 'an unencrypted value is refused if its resource is encrypted now',
+    prevents: 'The API server can no longer list any Secret.',
+    file: 'src/cluster/restore-keys/check-conflicts.ts',
+    find: 'return hasValues;',
+    without: 'return false;',
+    caughtBy: { file, test: 'an unencrypted value is refused' },
+  },
+  {
+    id: 'S39-volume-without-claim',
+    rule: 'S39',
+    guard: 'a volume with the policy Delete is refused without its claim',
+    prevents: 'Kubernetes destroys the data of the restored volume.',
+    file: 'src/cluster/restore-keys/plan-keys.ts',
+    find: 'await checkVolumes(planned, cluster, options);',
+    without: '',
+    caughtBy: { file, test: 'is refused if its claim is gone' },
+  },
+  {
+    id: 'S39-claim-not-written',
+    rule: 'S39',
+    guard: 'a volume is not written after the write of its claim has failed',
+    prevents: 'Kubernetes destroys the data of the restored volume.',
+    file: 'src/cluster/restore-keys/check-volumes.ts',
+    find: 'volume.needs = claim;',
+    without: '',
+    caughtBy: { file, test: 'is not written if the write of its claim fails' },
+  },
+];

@@ -1,0 +1,52 @@
+import { describe, expect, test } from 'vitest';
+import { configMaps, encrypted, type Objects, plan } from './memory-plan.ts';
+
+test('S39: an unencrypted value is refused, unless its resource has another one', async () => {
+  const refused = await plan({ 'secrets/shop/a': {} }, { 'secrets/other/a': encrypted });
+  expect(refused.outcome('secrets/shop/a')).toBe('encryption-key-unknown');
+  const live = { 'secrets/other/a': encrypted, 'secrets/other/b': {} };
+  expect((await plan({ 'secrets/shop/a': {} }, live)).outcome('secrets/shop/a')).toBe('create');
+});
+
+test.each(['namespaces/shop', 'persistentvolumeclaims/shop/a'])(
+  'S37: the advice for %s cancels its deletion, instead of waiting for it',
+  async (key) => {
+    const live = { [key]: { metadata: { deletionTimestamp: 'then', finalizers: ['a.test/b'] } } };
+    const stored = { [key]: {}, 'secrets/shop/a': {} };
+    const message = expect.stringMatching(/finalizer a\.test\/b\. To cancel .* pass --overwrite/);
+    expect((await plan(stored, live)).find(key)?.verdict).toMatchObject({ message });
+    const { find, outcome } = await plan(stored, live, { overwrite: true });
+    expect([key, 'secrets/shop/a'].map(outcome)).toEqual(['overwrite', 'create']);
+    expect(find(key)?.warnings).toEqual([expect.stringContaining('may already have destroyed')]);
+  },
+);
+
+describe('S39: a volume with the policy Delete', () => {
+  const [volume, claim] = ['persistentvolumes/v', 'persistentvolumeclaims/shop/a'];
+  const claimRef = { namespace: 'shop', name: 'a', uid: claim };
+  const spec = { claimRef, persistentVolumeReclaimPolicy: 'Delete' };
+  const both = { [volume]: { spec }, [claim]: { spec: { volumeName: 'v' } } };
+
+  test.each<[string, Objects, Objects]>([
+    ['is gone', { [volume]: { spec } }, {}],
+    ['was replaced', both, { [claim]: { metadata: { uid: 'new' } } }],
+    ['is being deleted', both, { [claim]: { metadata: { deletionTimestamp: 'then' } } }],
+    ['had released it', { ...both, [volume]: { spec, status: { phase: 'Released' } } }, {}],
+    ['is hidden', { [volume]: encrypted }, { 'persistentvolumes/w': encrypted }],
+  ])('is refused if its claim %s', async (_, stored, live) => {
+    expect((await plan(stored, live)).outcome(volume)).toBe('claim-missing');
+  });
+
+  test('is written in one transaction with its claim', async () => {
+    const { cluster, write } = await plan({ ...both, ...configMaps(126) });
+    await write();
+    expect(cluster.transactions.at(-1)).toEqual([claim, volume]);
+  });
+
+  test('is not written if the write of its claim fails', async () => {
+    const { cluster, write } = await plan(both);
+    cluster.set({ [claim]: { metadata: { uid: 'new' } } });
+    await write();
+    expect(cluster.transactions.flat()).toEqual(['namespaces/shop']);
+  });
+});
