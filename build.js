@@ -21,7 +21,7 @@ const otherCommands = [
   ...['cluster/defrag', 'cluster/edit', 'cluster/restart', 'cluster/switchover', 'cluster/pause'],
   ...['etcd/auth', 'etcd/install', 'etcd/local-backup', 'pki/issue', 'pki/renew', 'pki/rotate'],
   ...['pki/status', 'restore/recover', 'restore/restore', 'snapshot/get', 'snapshot/list'],
-  ...['snapshot/prune', 'snapshot/restore-keys', 'snapshot/save', 'snapshot/verify'],
+  ...['snapshot/prune', 'snapshot/restore-keys', 'snapshot/save', 'snapshot/verify', 'undo/undo'],
 ].map((name) => `cli/${name}`);
 const node = ['cli/commands/run', 'base/log/create-log', 'node/run'];
 const peers = ['cluster/peers/real-peers', 'adapters/discovery/finder'];

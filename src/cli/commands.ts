@@ -46,6 +46,7 @@ import { replayFlags } from './replay/flags.ts';
 import { resetCommand } from './reset/command.ts';
 import { restoreCommands } from './restore/commands.ts';
 import { snapshotCommands } from './snapshot/commands.ts';
+import { undoCommand } from './undo/command.ts';
 import { usageCommand } from './usage/command.ts';
 
 /** All commands, in the order that help lists them. */
@@ -295,6 +296,7 @@ export const commands: readonly Command[] = [
   restartCommand,
   defragCommand,
   usageCommand,
+  undoCommand,
   ...gossipKeyCommands,
   ...etcdUserCommands,
   ...etcdBackupCommands,

@@ -13,7 +13,13 @@ const sharedHeadings = ['Backup store', 'Backup keys', 'Connection to etcd', 'Re
 
 /** The commands or command groups that the top-level help describes, under their headings. */
 const featured: Readonly<Record<string, readonly string[]>> = {
-  'For any etcd, including one that you already have': ['backup', 'snapshot', 'usage', 'adopt'],
+  'For any etcd, including one that you already have': [
+    'backup',
+    'undo',
+    'snapshot',
+    'usage',
+    'adopt',
+  ],
   'For a cluster that e2d runs': ['run', 'status', 'cluster', 'restore', 'recover', 'playground'],
 };
 

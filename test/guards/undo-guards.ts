@@ -1,6 +1,7 @@
 import type { Guard } from './guard.ts';
 
 const file = 'test/unit/cluster/restore-keys/dangerous-writes.test.ts';
+const ofUndo = 'test/unit/cluster/restore-keys/undo.test.ts';
 
 export const undoGuards: readonly Guard[] = [
   {
@@ -32,5 +33,25 @@ export const undoGuards: readonly Guard[] = [
     find: 'volume.needs = claim;',
     without: '',
     caughtBy: { file, test: 'is not written if the write of its claim fails' },
+  },
+  {
+    id: 'S39-later-change',
+    rule: 'S39',
+    guard: 'an undo leaves a key that was changed again',
+    prevents: 'A good write is reverted with the mistake.',
+    file: 'src/cluster/restore-keys/key-verdict.ts',
+    find: 'if (isUntouched || overwrite) return null;',
+    without: 'if (live !== undefined || overwrite) return null;',
+    caughtBy: { file: ofUndo, test: 'leaves a key that was changed again' },
+  },
+  {
+    id: 'S39-deletes-no-object',
+    rule: 'S39',
+    guard: 'an undo deletes no key that may belong to Kubernetes',
+    prevents: 'Finalizers are skipped, and a volume or a load balancer leaks.',
+    file: 'src/cluster/restore-keys/key-verdict.ts',
+    find: 'isKubernetesValue(value) || isKubernetesKey(key, root)',
+    without: 'false',
+    caughtBy: { file: ofUndo, test: 'never deletes a Kubernetes object' },
   },
 ];

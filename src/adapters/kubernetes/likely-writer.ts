@@ -1,11 +1,15 @@
 import { z } from 'zod';
 import type { WriteTimeRange } from '../../../machines/backup/change-log-segments.ts';
 import { decodeCbor } from './cbor.ts';
-import { CBOR_PREFIX, PROTOBUF_PREFIX } from './decode.ts';
+import { CBOR_PREFIX, type KubernetesObject, PROTOBUF_PREFIX } from './decode.ts';
 import { decodeManagedFields } from './protobuf.ts';
 
 const entriesSchema = z.array(
-  z.object({ manager: z.string().default(''), time: z.string().nullish() }),
+  z.object({
+    manager: z.string().default(''),
+    time: z.string().nullish(),
+    subresource: z.string().optional(),
+  }),
 );
 const objectSchema = z.object({ metadata: z.object({ managedFields: entriesSchema }) });
 
@@ -23,8 +27,21 @@ export interface LastManagers {
 
 /** Returns null for a value that is encrypted, damaged, or not an object with managers. */
 export function lastManagersOf(value: Uint8Array): LastManagers | null {
+  return newestOf(entriesOf(value));
+}
+
+/** Returns the last managers of a decoded object's status, and those of its other fields. */
+export function managersOf(object: KubernetesObject) {
+  const entries = objectSchema.safeParse(object).data?.metadata.managedFields ?? [];
+  return {
+    ofStatus: newestOf(entries.filter(({ subresource }) => subresource === 'status')),
+    ofContent: newestOf(entries.filter(({ subresource }) => subresource !== 'status')),
+  };
+}
+
+function newestOf(entries: z.infer<typeof entriesSchema>): LastManagers | null {
   let last: { atMs: number; names: string[] } | null = null;
-  for (const { manager, time } of entriesOf(value)) {
+  for (const { manager, time } of entries) {
     const atMs = Date.parse(time ?? '');
     if (manager === '' || Number.isNaN(atMs)) continue;
     if (last === null || atMs > last.atMs) last = { atMs, names: [] };

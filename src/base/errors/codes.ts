@@ -156,6 +156,11 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
     sentence: 'The backup is of another cluster, or the cluster was restored or replaced since.',
     remedy: 'Check --etcd-endpoints and the backup store URL, or choose the backup with --lineage.',
   },
+  E2D_ACTION_UNKNOWN: {
+    exit: 2,
+    sentence: 'The backup has no action with that ID, or no selected change in that period.',
+    remedy: 'Run "e2d undo" to list the recent actions.',
+  },
   E2D_KEY_EXISTS: {
     exit: 1,
     sentence: 'The key to restore already exists in the cluster.',

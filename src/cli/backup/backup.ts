@@ -57,7 +57,7 @@ async function loadBackupConfig(invocation: Invocation) {
   refuseAsOf(values['snapshot-backup-url']);
   const runtimeProblem = codeGenerationProblem();
   if (runtimeProblem !== null) throw usageError(runtimeProblem.problem, invocation);
-  const { urls, files, clientCertFile, credentials } = externalEtcdOf(invocation, {
+  const { urls, files, options, clientCertFile, credentials } = externalEtcdOf(invocation, {
     values,
     environment,
   });
@@ -79,7 +79,15 @@ async function loadBackupConfig(invocation: Invocation) {
   await Promise.all([credentials(), readKeys(snapshots.readKeyFiles)]);
   const podFiles = podOf(environment.env) ? Object.values(files).flatMap((one) => one ?? []) : [];
   const http = listenerInPod(httpOf(values), environment.env);
-  const config = { endpoints: urls, clientCertFile, podFiles, stateDir, http, snapshots };
+  const config = {
+    endpoints: urls,
+    etcdOptions: options,
+    clientCertFile,
+    podFiles,
+    stateDir,
+    http,
+    snapshots,
+  };
   return { config, credentials, logging: loggingOf(values, environment) };
 }
 

@@ -27,6 +27,8 @@ export interface ExternalEtcd {
   readonly urls: readonly string[];
   readonly clientCertFile: string | null;
   readonly files: ClientFiles;
+  /** The options with which a command logs in alike. They name files, and hold no secret (S20). */
+  readonly options: Readonly<Record<string, string | undefined>>;
   /** Reads the certificate files again. Throws `E2D_TLS_FILE`. */
   readonly credentials: () => Promise<ConnectionOptions & { readonly tls: EndpointTls }>;
 }
@@ -66,7 +68,14 @@ export function externalEtcdOf(invocation: Invocation, settings: Settings): Exte
     return { tls, login, timeoutMs: callTimeoutMs };
   };
   const files = { caCertFile: ca, certFile: certificate, keyFile: key };
-  return { urls, files, clientCertFile: certificate || null, credentials };
+  const options = {
+    'ca-cert': ca,
+    'client-cert': certificate,
+    'client-key': key,
+    ...(login &&
+      !login.password && { 'etcd-user': login.user, 'etcd-password-file': login.passwordFile }),
+  };
+  return { urls, files, options, clientCertFile: certificate || null, credentials };
 }
 
 const callTimeoutMs = 5_000;

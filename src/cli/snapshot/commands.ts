@@ -24,7 +24,7 @@ import {
   store,
   tls,
 } from '../common-flags.ts';
-import { pointInTime, pointInTimeFlags, startPoint } from './point-in-time-flags.ts';
+import { pointInTime, pointInTimeFlags, startPoint, untilFlag } from './point-in-time-flags.ts';
 import { kubernetesPrefixFlag, objectSelectorFlags, selectorFlags } from './selector-flags.ts';
 
 const retention = pick(
@@ -187,13 +187,14 @@ export const snapshotCommands: readonly Command[] = [
         help: "leave out Kubernetes Leases and Events, and e2d's own keys",
       }),
       yaml: option(toggle, {
-        help: 'show each change of a Kubernetes object as a YAML diff, with its likely writer',
+        help: 'show a diff of each change: text, JSON, or a Kubernetes object with its likely writer',
       }),
       ...showSecrets,
       since: option(startPoint, {
         help: 'show changes after this point: a revision, ID@REVISION, a timestamp, or an age',
         defaultNote: 'the newest snapshot',
       }),
+      ...untilFlag,
       lineage,
       ...store,
       ...decryptionKeyFlags,
@@ -220,7 +221,9 @@ export const snapshotCommands: readonly Command[] = [
     summary: 'list the keys that differ between two points in time in the backup store',
     flags: {
       ...selectorFlags,
-      yaml: option(toggle, { help: 'also show how each Kubernetes object changed, as YAML' }),
+      yaml: option(toggle, {
+        help: 'also show how each value changed: text, JSON, or a Kubernetes object as YAML',
+      }),
       ...showSecrets,
       lineage,
       ...store,

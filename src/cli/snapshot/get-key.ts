@@ -8,6 +8,7 @@ import { readKey } from '../../cluster/restore-keys/last-value.ts';
 import { planOneKey } from '../../cluster/restore-keys/plan-one-key.ts';
 import { putBack } from '../../cluster/restore-keys/put-back.ts';
 import { selectorOf } from '../../cluster/restore-keys/selector.ts';
+import { withLocalBackup } from '../backup/local-backup.ts';
 import type { Invocation } from '../command.ts';
 import { refuseChangeInObserveMode } from '../etcd/own-cluster.ts';
 import { formatSize } from '../output/amounts.ts';
@@ -19,7 +20,8 @@ import { withCandidates, withObjectKeys } from './object-names.ts';
 import { readYamlFlags } from './read-yaml-flags.ts';
 
 /** Recovers one key from the backup store. Contacts the cluster only to write it, with `--put`. */
-export async function run(typed: Invocation): Promise<number> {
+export async function run(given: Invocation): Promise<number> {
+  const typed = isOn('put', given) ? await withLocalBackup(given) : given;
   const yaml = readYamlFlags(typed, 'put');
   return withBackupHistory(typed, async (history) => {
     const { invocation, problem } = await withObjectKeys(typed, history);

@@ -10,9 +10,7 @@ import { refusal, revisions } from '../../../machines/backup/planner/refusals.ts
 import type { RestorePoint } from '../../../machines/backup/planner/types.ts';
 import { describePointInTime, type PointInTime } from '../../../machines/backup/point-in-time.ts';
 import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
-import { compactionKey } from '../../adapters/kubernetes/holds-kubernetes.ts';
-import { isRoutine } from '../../adapters/kubernetes/resources.ts';
-import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
+import { isRoutineKey } from '../../adapters/kubernetes/undo-rules.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { quoteRejected } from '../../base/errors/redact-text.ts';
 import { refusalToError } from '../../cluster/backup/change-log/follow-plan.ts';
@@ -26,14 +24,15 @@ import {
 import { keyNamed } from '../../cluster/backup/key-history/key-names.ts';
 import { type KeySelection, latin1Of } from '../../cluster/backup/key-history/key-selection.ts';
 import { pointName } from '../../cluster/restore-keys/request.ts';
-import { isReserved, type Selector, selectorOf } from '../../cluster/restore-keys/selector.ts';
+import { isReserved, type Selector } from '../../cluster/restore-keys/selector.ts';
+import { isAfter } from '../../cluster/restore-keys/undo/period-writes.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { commandFlag, isOn, usageError } from '../own-flags.ts';
 import { type BackupHistory, withBackupHistory } from './backup-history.ts';
 import { ChangeDiffs } from './change-diffs.ts';
 import { mayNameObject, withObjectKeys } from './object-names.ts';
-import { wallTimeOf } from './point-in-time.ts';
+import { readUntil, wallTimeOf } from './point-in-time.ts';
 import type { GivenPoint } from './point-in-time-flags.ts';
 import { readFilter, readListedKeys } from './read-selector.ts';
 import { readYamlFlags } from './read-yaml-flags.ts';
@@ -54,6 +53,7 @@ export async function run(typed: Invocation): Promise<number> {
   }
   const showsPuts = !isOn('deletions', typed);
   const since = readSince(typed);
+  const until = readUntil(typed);
   const render = isOn('json', typed) ? asJson : asLines;
   return withBackupHistory(typed, async (backupHistory) => {
     const { invocation, problem } = await withObjectKeys(typed, backupHistory, {
@@ -81,6 +81,11 @@ export async function run(typed: Invocation): Promise<number> {
         else terminal.err(`Warning: ${describeUnread(step)}\n`);
         continue;
       }
+      if (isAfter(step.change, until)) {
+        // The next branch of a fork starts earlier again.
+        if (step.history.branch === undefined) break;
+        continue;
+      }
       const matching = step.change.events.filter(({ key }) => selector.matches(latin1Of(key)));
       const events = matching.filter(({ kind }) => showsPuts || kind === 'delete');
       if (diffs) await diffs.print({ ...step.change, events: matching }, step.history);
@@ -101,18 +106,10 @@ export async function run(typed: Invocation): Promise<number> {
 function readLogFilter(invocation: Invocation, names: readonly string[]): Selector {
   const selector = readFilter(invocation, names);
   if (!isOn('skip-routine', invocation)) return selector;
-  // Without other selectors, `selector.root` is only the default.
-  const { root } = selectorOf({
-    kubernetesPrefix: commandFlag('kubernetes-prefix', invocation) as string,
-  });
   const named = new Set(selector.selection.names.map(keyNamed));
-  const isSkipped = (key: string) => !named.has(key) && isRoutineKey(key, root);
+  const isSkipped = (key: string) =>
+    !named.has(key) && (isReserved(key) || isRoutineKey(key, selector.root));
   return { ...selector, matches: (key) => selector.matches(key) && !isSkipped(key) };
-}
-
-function isRoutineKey(key: string, root: string): boolean {
-  if (isReserved(key) || key === compactionKey) return true;
-  return isRoutine(parseObjectKey(key, root)?.resource ?? '');
 }
 
 function describeUnread({ from, to, missingKeyId }: UnreadChanges): string {
@@ -206,7 +203,7 @@ async function* stepsSince(
 function diffAdvice(ends: readonly RestorePoint[], history: BackupHistory, invocation: Invocation) {
   const command = { ...invocation.command, words: ['snapshot', 'diff'] };
   const args = ends.map((point) => pointName(point, history));
-  const logFlags = ['since', 'deletions', 'skip-routine'];
+  const logFlags = ['since', 'until', 'deletions', 'skip-routine'];
   const keys = invocation.args.map((text) => ({ option: 'key', origin: '--key', text }));
   const flags = { ...invocation.flags, given: [...keys, ...invocation.flags.given] };
   const line = commandLineWith('', { command, flags, args }, logFlags);

@@ -57,3 +57,10 @@ export const pointInTimeFlags = {
     help: "point in time to restore: a timestamp by the nodes' clocks, or an age such as 10m",
   }),
 };
+
+export const untilFlag = {
+  until: option(pointInTime, {
+    help: 'show changes up to this point: a revision, a timestamp, or an age',
+    defaultNote: 'the end of the backup',
+  }),
+};

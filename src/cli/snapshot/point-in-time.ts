@@ -24,6 +24,12 @@ export function toPointInTime(given: GivenPoint): PointInTime & { readonly from?
   return { kind: 'time', timeMs: wallTimeOf(given) };
 }
 
+/** Returns the end of a period from `--until`, which is `latest` without that flag. */
+export function readUntil(invocation: Invocation): PointInTime {
+  const given = commandFlag('until', invocation) as GivenPoint | undefined;
+  return given === undefined ? { kind: 'latest' } : toPointInTime(given);
+}
+
 /** Returns the point in time from `--to-time` or `--to-revision`, or null without either. */
 export function pointInTimeOf(invocation: Invocation): PointInTime | null {
   const revision = commandFlag('to-revision', invocation) as number | undefined;

@@ -3,6 +3,7 @@ import { readText, readTextStream } from '../../base/files/text.ts';
 import { type Selector, selectorOf } from '../../cluster/restore-keys/selector.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag, refuseBadFlags, usageError } from '../own-flags.ts';
+import { printWarnings } from './session.ts';
 
 /** Enough for the names of a million Kubernetes objects. */
 const maxListBytes = 128 * 1024 * 1024;
@@ -29,7 +30,8 @@ export function readSelector(invocation: Invocation, names: readonly string[]): 
 
 /** Like `readSelector`, but selects all keys by default. */
 export function readFilter(invocation: Invocation, names: readonly string[]): Selector {
-  return selectorIfAny(invocation, names) ?? selectorOf({ prefixes: [''] });
+  const kubernetesPrefix = commandFlag('kubernetes-prefix', invocation) as string;
+  return selectorIfAny(invocation, names) ?? selectorOf({ prefixes: [''], kubernetesPrefix });
 }
 
 function selectorIfAny(invocation: Invocation, names: readonly string[]): Selector | null {
@@ -60,5 +62,12 @@ async function readKeyList(invocation: Invocation): Promise<readonly string[]> {
   });
   const names = content.split('\n').filter((line) => line !== '');
   if (names.length === 0) throw usageError(`--keys-from found no keys in ${source}.`, invocation);
+  const signed = names.find((name) => /^[-+~] /.test(name));
+  if (signed !== undefined) {
+    const warning =
+      `The line ${JSON.stringify(signed)} in ${source} is read as one key, and probably matches ` +
+      'nothing. Remove the signs that "e2d snapshot diff" prints.';
+    printWarnings([warning], invocation);
+  }
   return names;
 }

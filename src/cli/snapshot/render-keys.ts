@@ -12,6 +12,8 @@ const rowsPerPiece = 500;
 const skipTexts: Readonly<Record<SkipReason, string>> = {
   unchanged: 'the cluster has the same value',
   recreated: 'Kubernetes recreates or expires these objects',
+  created: 'created by this action (to delete, pass --delete-created)',
+  'created-object': 'created by this action (if they are unwanted, delete them with kubectl)',
   reserved: 'e2d never restores its own keys',
   terminating: 'already marked for deletion at the restore point',
   exists: 'the cluster has a different value (to replace it, pass --overwrite)',
@@ -20,7 +22,6 @@ const skipTexts: Readonly<Record<SkipReason, string>> = {
 
 /** Returns the preview in pieces, because it can list millions of keys. */
 export function renderPreview(
-  source: KeySource,
   rows: readonly KeyRow[],
   { listsAll }: { readonly listsAll: boolean },
 ): readonly string[] {
@@ -37,9 +38,9 @@ export function renderPreview(
     verdict.action === 'refuse' ? [] : warnings,
   );
   return [
-    renderSource(source),
     section('will create', '', withAction('create'), limit),
     section('will overwrite', '', withAction('overwrite'), limit),
+    section('will delete', '', withAction('delete'), limit),
     skipped.flat(),
     [...warned].flatMap(([text, keys]) => section('warning', `. ${text}`, keys, limit)),
     renderRefusals(rows, 'cannot restore'),
@@ -64,7 +65,7 @@ function otherDeletions({ deletion, ignored, values }: KeySource) {
   return { earlier: isUndone ? undefined : previous?.start, later: isLater ? ignored : undefined };
 }
 
-function renderSource(source: KeySource): string {
+export function renderSource(source: KeySource): string {
   const { revision, deletion } = source;
   const { entry } = source.plan;
   const lineage = entry.kind === 'e2d' ? ` of lineage ${entry.record.lineage}` : '';
@@ -94,6 +95,13 @@ function renderSource(source: KeySource): string {
   ].join('');
 }
 
+function laterChangeOf(verdict: Verdict): string {
+  if (verdict.action !== 'refuse' || verdict.laterChange === undefined) return '';
+  const { kind, time, revision, likelyWriter } = verdict.laterChange;
+  const by = likelyWriter === null ? '' : `, probably by ${sanitize(likelyWriter)}`;
+  return `  (${kind === 'put' ? 'written' : 'deleted'} at ${time}, revision ${revision}${by})`;
+}
+
 function groupByMessage(rows: readonly KeyRow[], messagesOf: (row: KeyRow) => readonly string[]) {
   const groups = new Map<string, KeyRow[]>();
   for (const row of rows) {
@@ -108,21 +116,21 @@ function groupByMessage(rows: readonly KeyRow[], messagesOf: (row: KeyRow) => re
 function section(label: string, text: string, rows: readonly KeyRow[], limit: number): string[] {
   if (rows.length === 0) return [];
   const keys = Array.from(inBatches(rows.slice(0, limit), rowsPerPiece), (batch) =>
-    batch.map(({ key }) => `  ${printableKey(key)}\n`).join(''),
+    batch.map(({ key, verdict }) => `  ${printableKey(key)}${laterChangeOf(verdict)}\n`).join(''),
   );
   const more =
     rows.length > limit ? `  and ${rows.length - limit} more; --dry-run lists all\n` : '';
   return [line(label, `${countOf(rows.length, 'key')}${text}`), ...keys, more];
 }
 
-function line(label: string, text: string): string {
+export function line(label: string, text: string): string {
   return `${label.padEnd(16)} ${sanitize(text)}\n`;
 }
 
 /** Yields one JSON document in pieces, because it can have millions of keys. */
-export function* renderJson(source: KeySource, rows: readonly KeyRow[], dryRun: boolean) {
+export function* renderJson(fields: object, rows: readonly KeyRow[]) {
   const [start, end] = ['{\n  "keys": [', '\n  ]\n}'];
-  const withoutKeys = JSON.stringify({ ...sourceAsJson(source), dryRun, keys: [] }, null, 2);
+  const withoutKeys = JSON.stringify({ ...fields, keys: [] }, null, 2);
   yield withoutKeys.slice(0, -']\n}'.length);
   let separator = '';
   for (const batch of inBatches(rows, rowsPerPiece)) {
@@ -137,7 +145,7 @@ export function* renderJson(source: KeySource, rows: readonly KeyRow[], dryRun: 
   yield `${end}\n`;
 }
 
-function sourceAsJson(source: KeySource) {
+export function sourceAsJson(source: KeySource) {
   const { revision, deletion } = source;
   const start = deletion?.start;
   const { entry } = source.plan;
@@ -158,7 +166,7 @@ function changeAsJson({ key, revision, seenMs }: KeyChange) {
 }
 
 /** As in `log` and `diff`, `key` is in base64, because keys can be arbitrary bytes. */
-function keyAsJson(key: string) {
+export function keyAsJson(key: string) {
   const bytes = Buffer.from(key, 'latin1');
   return { key: bytes.toString('base64'), name: bytes.toString() };
 }

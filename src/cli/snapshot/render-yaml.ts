@@ -1,4 +1,9 @@
-import { decodeKubernetesValue, type KubernetesValue } from '../../adapters/kubernetes/decode.ts';
+import { isUtf8 } from 'node:buffer';
+import {
+  decodeKubernetesValue,
+  hasKubernetesPrefix,
+  type KubernetesValue,
+} from '../../adapters/kubernetes/decode.ts';
 import { hideSecretData, toYaml } from '../../adapters/kubernetes/yaml.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
@@ -43,6 +48,9 @@ export async function renderYamlDiff(
   const before = values.before && (await decodeKubernetesValue(values.before));
   const after = values.after && (await decodeKubernetesValue(values.after));
   const sides = [before, after].filter((side) => side !== undefined);
+  const texts =
+    sides.every(({ kind }) => kind === 'other') && textDiff(values.before, values.after);
+  if (texts) return texts;
   const unreadable = sides.find((side) => side.kind !== 'object');
   if (unreadable !== undefined) return [`# Not shown: ${whyUnreadable(unreadable)}.`];
   const lines = diffLines(linesOf(before, undefined, options), linesOf(after, before, options));
@@ -50,6 +58,31 @@ export async function renderYamlDiff(
     return [incompleteNote, ...lines];
   }
   return lines.length > 0 ? lines : ['# No differences, except possibly in managedFields.'];
+}
+
+/** Returns null if a value is binary. */
+function textDiff(before: Uint8Array | undefined, after: Uint8Array | undefined) {
+  if ([before, after].some((value) => value && (!isUtf8(value) || hasKubernetesPrefix(value))))
+    return null;
+  const diffOf = (format: (text: string) => string) => {
+    const split = (value: Uint8Array | undefined) =>
+      value === undefined ? [] : format(Buffer.from(value).toString()).split('\n');
+    return diffLines(split(before), split(after)).map(sanitize);
+  };
+  const lines = diffOf(indentJson);
+  const exact = lines.length > 0 ? lines : diffOf(String);
+  return exact.length > 0 ? exact : ['# No differences.'];
+}
+
+/** Gives each field of JSON its own line, unless parsing it would round a number. */
+function indentJson(text: string): string {
+  if (!/^\s*[{[]/.test(text) || /\d{16}/.test(text)) return text;
+  try {
+    return JSON.stringify(JSON.parse(text), null, 2);
+  } catch {
+    // It only resembles JSON.
+    return text;
+  }
 }
 
 function linesOf(

@@ -2,6 +2,7 @@ import type { StoredEvent } from '../../../machines/backup/change-log-segments.t
 import { externalClusterOf } from '../../../machines/backup/graph/histories.ts';
 import { EtcdError, ignoreAuthError } from '../../adapters/etcd/client/etcd-error.ts';
 import { readClusterRecord } from '../../adapters/etcd/e2d-keys/cluster-record.ts';
+import { isRoutineKey } from '../../adapters/kubernetes/undo-rules.ts';
 import { systemClock } from '../../base/clock/clock.ts';
 import { anySignal, deadline } from '../../base/clock/deadline.ts';
 import { pause } from '../../base/clock/pause.ts';
@@ -18,7 +19,7 @@ const watchTimeoutMs = 5_000;
 const pollMs = 500;
 
 /** The changes of the selected keys that decide what is restored. */
-type Deciding = 'deletion' | 'write';
+type Deciding = 'deletion' | 'write' | 'change';
 
 /**
  * S26: the backup is a few seconds behind the cluster, so its most recent change may not be the
@@ -111,6 +112,7 @@ async function awaitBackup(
 async function isDeciding(event: StoredEvent, selector: Selector, deciding: Deciding) {
   const key = latin1Of(event.key);
   if (!selector.matches(key)) return false;
+  if (deciding === 'change') return !isReserved(key) && !isRoutineKey(key, selector.root);
   if (deciding === 'write') return event.kind === 'put';
   return !isReserved(key) && !isManaged(key, selector) && isDeleting({ kind: await kindOf(event) });
 }

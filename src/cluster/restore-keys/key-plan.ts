@@ -14,6 +14,8 @@ export type SkipReason =
   | 'exists'
   | 'lease-expired'
   | 'recreated'
+  | 'created'
+  | 'created-object'
   | 'terminating';
 
 /** Why a key cannot be restored. The command then fails, after it has written the other keys. */
@@ -28,14 +30,41 @@ export type RefusalReason =
   | 'claim-missing'
   | 'encryption-key-unknown'
   | 'changed'
+  | 'conflict'
   | 'lease-expired'
   | 'rejected'
   | 'deleted-again';
 
 export type Verdict =
-  | { readonly action: 'create' | 'overwrite' }
+  | { readonly action: 'create' | 'overwrite' | 'delete' }
   | { readonly action: 'skip'; readonly reason: SkipReason }
-  | { readonly action: 'refuse'; readonly reason: RefusalReason; readonly message: string };
+  | {
+      readonly action: 'refuse';
+      readonly reason: RefusalReason;
+      readonly message: string;
+      readonly laterChange?: LaterChange | undefined;
+    };
+
+/** The last change to a key that does not belong to the action which is undone. */
+export interface LaterChange {
+  readonly kind: 'put' | 'delete';
+  readonly revision: number;
+  readonly time: string;
+  readonly likelyWriter: string | null;
+}
+
+/** What the action which is undone left of a key. */
+export interface Outcome {
+  /** The digest of its content. Null if the key was deleted. */
+  readonly digest: string | null;
+  /** True if Kubernetes was still deleting it. */
+  readonly isMarked: boolean;
+  /** The key did not exist before. Its stored value is then the one that the action wrote. */
+  readonly isCreated: boolean;
+  /** Kubernetes deleted it in response to the action. */
+  readonly isDependent: boolean;
+  readonly laterChange: LaterChange | undefined;
+}
 
 export interface LiveSummary extends Pick<LiveValue, 'modRevision'>, InspectedValue {
   /** Set only if the key was changed after it was created. */
@@ -76,11 +105,14 @@ export interface RestoreOptions {
   readonly force: boolean;
   readonly neverForced?: readonly RefusalReason[];
   readonly includeReserved?: boolean;
+  /** For an undo. A key that is still as the action left it is written without `overwrite`. */
+  readonly outcomes?: ReadonlyMap<string, Outcome>;
+  readonly deletesCreated?: boolean;
 }
 
-/** Tells whether the restore will write this key. */
+/** Tells whether the restore will write or delete this key. */
 export function isWritten({ verdict }: Pick<PlannedKey, 'verdict'>): boolean {
-  return verdict.action === 'create' || verdict.action === 'overwrite';
+  return verdict.action !== 'skip' && verdict.action !== 'refuse';
 }
 
 /** Tells whether the restore will replace an object that Kubernetes is deleting. */

@@ -22,6 +22,8 @@ import { readStoredValues, type StoredValues } from './stored-values.ts';
 
 /** The values that `restore-keys` writes back. With `--at`, it has no `deletion`. */
 export interface KeySource extends StoredValues, Partial<Omit<BeforeDeletion, keyof StoredValues>> {
+  /** The backup that they were read from, which has caught up with the cluster. */
+  readonly context: RestoreContext;
   /** The flags that select the same restore point again. */
   readonly pinFlags: readonly string[];
   /** The `--at` that also undoes the previous deletion, if one was seen. */
@@ -51,7 +53,8 @@ export async function readKeySource(
   for (const warning of found.plan.warnings) history.warn(warning);
   if (found.unselected.length > 0) history.warn(unselectedWarning(found, selector));
   requireRestorable(found, selector);
-  const source: KeySource = { ...found, pinFlags: [`--at ${nameOfValues(found, history)}`] };
+  const pinFlags = [`--at ${nameOfValues(found, history)}`];
+  const source: KeySource = { ...found, context: history, pinFlags };
   warnOfGaps(source, history);
   const earlier = source.deletion?.previous?.start.revision;
   if (earlier === undefined) return source;

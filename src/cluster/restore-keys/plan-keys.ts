@@ -7,7 +7,6 @@ import {
   describeFinalizers,
   inspectValue,
   isKubernetesValue,
-  isMarkedForDeletion,
 } from '../../adapters/kubernetes/object-summary.ts';
 import { resources } from '../../adapters/kubernetes/resources.ts';
 import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
@@ -24,25 +23,13 @@ import {
   type OnProgress,
   type PlannedKey,
   type RestoreOptions,
-  type SkipReason,
-  type Verdict,
 } from './key-plan.ts';
+import { skip, verdictOf } from './key-verdict.ts';
 import { groupByOwner } from './owners.ts';
 import { isReserved } from './selector.ts';
 import type { StoredValue } from './stored-values.ts';
 
 export type LiveKeys = Pick<RawKeys, 'read' | 'scan' | 'hasLease'>;
-
-/** Millions of keys can have the same verdict, so they share one object. */
-const create: Verdict = { action: 'create' };
-const overwriteLive: Verdict = { action: 'overwrite' };
-const skips = new Map<SkipReason, Verdict>();
-
-function skip(reason: SkipReason): Verdict {
-  const verdict = skips.get(reason) ?? { action: 'skip', reason };
-  skips.set(reason, verdict);
-  return verdict;
-}
 
 const finalizerWarning =
   'Finalizers may already have destroyed things outside etcd, such as volumes or load balancers.';
@@ -78,7 +65,7 @@ export async function planKeys(
       const reason = isOffLimits(key) ? 'reserved' : recreated.has(key) ? 'recreated' : null;
       const verdict =
         reason === null
-          ? verdictOf({ key, stored, live, leaseId }, found?.value, options)
+          ? await verdictOf({ key, stored, live, leaseId }, found?.value, options)
           : skip(reason);
       // An object that has all its fields from the start is smaller.
       planned.push({ key, stored, live, leaseId, verdict, writtenAt: undefined, warnings });
@@ -136,34 +123,6 @@ async function summaryOf({ createRevision, modRevision, value }: LiveValue): Pro
     createRevision === modRevision ? { modRevision } : { modRevision, createRevision };
   // An object literal with a spread reserves memory for more fields.
   return isKubernetesValue(inspected) ? { ...revisions, ...inspected } : revisions;
-}
-
-/** S37: waiting can lose a volume, so it is advised only for a Pod, which the kubelet stops anyway. */
-export function stillDeleting(key: string, live: LiveSummary, root: string): Verdict {
-  const advice =
-    parseObjectKey(key, root)?.resource === 'pods'
-      ? 'The deletion of a Pod cannot be cancelled. Wait until it is gone.'
-      : 'To cancel the deletion now, pass --overwrite. If it finishes, data may be destroyed.';
-  const message = `Kubernetes is still deleting it.${describeFinalizers(live)} ${advice}`;
-  return { action: 'refuse', reason: 'terminating', message };
-}
-
-function verdictOf(
-  { key, stored, live, leaseId }: Omit<PlannedKey, 'verdict' | 'warnings'>,
-  liveValue: Buffer | undefined,
-  { selector, overwrite, includeExpired }: RestoreOptions,
-): Verdict {
-  if (isMarkedForDeletion(stored)) {
-    if (!selector.isExplicit(key)) return skip('terminating');
-    const message = 'It was already marked for deletion. Pass an earlier --at.';
-    return { action: 'refuse', reason: 'terminating', message };
-  }
-  if (liveValue?.equals(stored.value)) return skip('unchanged');
-  if (live !== undefined && !overwrite) {
-    return isMarkedForDeletion(live) ? stillDeleting(key, live, selector.root) : skip('exists');
-  }
-  if (stored.leaseId !== leaseId && !includeExpired) return skip('lease-expired');
-  return live === undefined ? create : overwriteLive;
 }
 
 const sliceControllers: readonly (string | undefined)[] = [

@@ -63,14 +63,21 @@ export async function putBack(
  * passes. The pass that is under way would delete the restored contents again.
  */
 async function cancelSweeps(groups: readonly KeyGroup[], context: Context): Promise<void> {
-  const swept = groups
-    .flat()
-    .filter(cancelsDeletion)
-    .filter(({ key }) => /\/(namespaces|customresourcedefinitions)\/[^/]+$/.test(key));
-  if (swept.length === 0) return;
-  await writeKeys(swept, context.keys);
+  const isSwept = (planned: PlannedKey) =>
+    cancelsDeletion(planned) &&
+    /\/(namespaces|customresourcedefinitions)\/[^/]+$/.test(planned.key);
+  // Kubernetes creates a new default account as soon as its namespace is active again.
+  const isAccount = ({ key, needs }: PlannedKey) =>
+    needs !== undefined && /\/serviceaccounts\/[^/]+\/default$/.test(key);
+  const first = groups.flat().filter((planned) => isSwept(planned) || isAccount(planned));
+  if (first.length === 0) return;
+  await writeKeys(first, context.keys);
   context.inform('Waiting for Kubernetes to notice that the deletion is cancelled.');
   await pause(checkAfterMs, systemClock, context.signal);
+  context.warn(
+    'Objects that Kubernetes deleted after the preview are not restored. To check for them, run ' +
+      'this command again with --dry-run, and look at the list of "e2d undo".',
+  );
 }
 
 /** Reads the objects until a check finds no new loss, because a deletion spreads to dependents. */
@@ -185,7 +192,8 @@ async function writeBatch(keys: readonly PlannedKey[], cluster: Cluster): Promis
 }
 
 async function tryWrite(batch: readonly PlannedKey[], cluster: Cluster): Promise<Verdict | null> {
-  const puts = batch.map(({ key, stored: { value }, live, leaseId }) => {
+  const puts = batch.map(({ key, stored, live, leaseId, verdict }) => {
+    const value = verdict.action === 'delete' ? null : stored.value;
     return { key, value, modRevision: live?.modRevision ?? '0', ...(leaseId && { leaseId }) };
   });
   try {

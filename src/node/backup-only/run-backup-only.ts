@@ -48,6 +48,8 @@ import { backupOnlyStatus } from './status.ts';
 export interface BackupOnlyConfig {
   /** The client URLs of the cluster. */
   readonly endpoints: readonly string[];
+  /** The options with which a command on this machine reaches the cluster. */
+  readonly etcdOptions: Readonly<Record<string, string | undefined>>;
   readonly clientCertFile: string | null;
   /** The files of the credentials, if Kubernetes starts this process again when it exits. */
   readonly podFiles: readonly string[];
@@ -208,7 +210,10 @@ function commandMethods(
       clock,
     }),
     checkStore: (parameters) => checkOwnStore(backup, parameters, stopped),
-    store: (_, caller) => storeReportOf(config.snapshots, process.env, caller.kind),
+    store: (_, caller) => ({
+      ...storeReportOf(config.snapshots, process.env, caller.kind),
+      ...(caller.kind === 'local' && { etcdOptions: config.etcdOptions }),
+    }),
   };
 }
 

@@ -6,7 +6,7 @@ import { projectDirectory } from '../../architecture/project-files.ts';
 import { testCacheHome } from '../isolation.ts';
 import { type Manifest, manifestSchema } from './api-client.ts';
 
-const helmBinary = join(testCacheHome(), 'tools', 'helm', 'helm');
+export const helmBinary = join(testCacheHome(), 'tools', 'helm', 'helm');
 
 /** `.ci/install-helm` installs it. */
 export const hasHelm = existsSync(helmBinary);

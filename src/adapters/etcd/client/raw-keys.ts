@@ -13,7 +13,8 @@ export interface LiveValue {
 
 export interface ConditionalPut {
   readonly key: string;
-  readonly value: Uint8Array;
+  /** Null deletes the key. */
+  readonly value: Uint8Array | null;
   readonly leaseId?: LeaseId;
   /** The revision at which the key must have been written last; `0` if it must not exist. */
   readonly modRevision: Revision;
@@ -81,6 +82,7 @@ export class RawKeys {
       return { key: bytesOf(key), target: 'Mod', result: 'Equal', mod_revision } as const;
     });
     const success = puts.map(({ key, value, leaseId: lease = '0' }) => {
+      if (value === null) return { request_delete_range: { key: bytesOf(key) } };
       return { request_put: { key: bytesOf(key), value: Buffer.from(value), lease } };
     });
     const { succeeded, header } = await this.#connection.quorum(

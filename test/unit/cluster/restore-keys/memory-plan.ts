@@ -12,7 +12,7 @@ export type Objects = Readonly<
   Record<string, string | { metadata?: object; spec?: object; status?: object }>
 >;
 
-function encode(objects: Objects): (readonly [string, Buffer])[] {
+export function encode(objects: Objects): (readonly [string, Buffer])[] {
   return Object.entries(objects).map(([key, given]) => {
     if (typeof given === 'string') return [`/registry/${key}`, Buffer.from(given, 'latin1')];
     const object = {
@@ -47,7 +47,10 @@ export class MemoryKeys {
     if (puts.some((put) => put.modRevision !== (this.values.get(put.key)?.modRevision ?? '0')))
       return null;
     this.#revision++;
-    for (const { key, value } of puts) this.#put(key, Buffer.from(value));
+    for (const { key, value } of puts) {
+      if (value === null) this.values.delete(key);
+      else this.#put(key, Buffer.from(value));
+    }
     this.transactions.push(puts.map(({ key }) => key.slice('/registry/'.length)));
     return String(this.#revision);
   }

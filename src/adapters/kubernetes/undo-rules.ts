@@ -1,0 +1,55 @@
+import { compactionKey } from './holds-kubernetes.ts';
+import { isRoutine, isShortLived, resources } from './resources.ts';
+import { namespaceKey, type ObjectKey, parseObjectKey } from './storage-key.ts';
+
+/** What `e2d undo` knows about the habits of Kubernetes and Helm. */
+export const undoRules = {
+  /** The managers whose writes are reactions, and not actions. */
+  controllers: ['kube-controller-manager', 'kube-scheduler', 'kube-apiserver', 'kubelet'],
+  /** Controllers rewrite these annotations, so a change to them is no conflict. */
+  annotations: [
+    'deployment.kubernetes.io/revision',
+    'deployment.kubernetes.io/desired-replicas',
+    'deployment.kubernetes.io/max-replicas',
+  ],
+  /** The API server's records of the addresses of Services, which it repairs itself. */
+  allocations: ['ipaddresses', 'ranges'],
+  /** Every namespace gets these, without a manager that shows who created them. */
+  defaults: ['serviceaccounts/default', 'configmaps/kube-root-ca.crt'],
+  /** Helm updates this Secret before it uninstalls a release, and deletes it afterwards. */
+  helm: { manager: 'helm', record: /^sh\.helm\.release\.v1\..+\.v\d+$/ },
+  /** Kubernetes and k3s keep their keys here by default, whichever prefix was given. */
+  prefixes: ['/registry/', '/kubernetes.io/', '/openshift.io/', '/bootstrap/'],
+} as const;
+
+/** Tells whether Kubernetes writes a key all the time, even if nothing happens. */
+export function isRoutineKey(key: string, root: string): boolean {
+  return key === compactionKey || isRoutine(parseObjectKey(key, root)?.resource ?? '');
+}
+
+/** Tells whether a write of this object is nearly always a reaction, whatever its value. */
+export function isReaction({ resource, name }: ObjectKey, isCreated: boolean): boolean {
+  return (
+    isShortLived(resource) ||
+    undoRules.allocations.some((one) => one === resource) ||
+    (isCreated && undoRules.defaults.some((one) => one === `${resource}/${name}`))
+  );
+}
+
+export function isReleaseRecord(object: ObjectKey | null): boolean {
+  return object?.resource === 'secrets' && undoRules.helm.record.test(object.name);
+}
+
+/** Returns the keys of the namespace and the definition whose deletion also deletes an object. */
+export function containersOf({ resource, namespace }: ObjectKey, root: string): string[] {
+  const [group, plural] = resource.split('/');
+  return [
+    ...(namespace === null ? [] : [namespaceKey(namespace, root)]),
+    ...(group?.includes('.') ? [`${root}/${resources.definitions}/${plural}.${group}`] : []),
+  ];
+}
+
+export function isKubernetesKey(key: string, root: string): boolean {
+  const prefixes = [`${root}/`, ...undoRules.prefixes];
+  return key === compactionKey || prefixes.some((prefix) => key.startsWith(prefix));
+}

@@ -1,0 +1,64 @@
+import { hash } from 'node:crypto';
+import { z } from 'zod';
+import { decodeKubernetesValue, type KubernetesObject } from './decode.ts';
+import { type LastManagers, managersOf } from './likely-writer.ts';
+import { undoRules } from './undo-rules.ts';
+
+/** What an undo needs to know about one version of a key. */
+export interface ValueContent {
+  /** Equal for two versions that differ only in what controllers rewrite, such as the status. */
+  readonly digest: string;
+  /** The `deletionTimestamp`. */
+  readonly markedAt?: string | undefined;
+  readonly isEncrypted?: boolean;
+  readonly hasController?: boolean;
+  readonly ofStatus?: LastManagers | null;
+  readonly ofContent?: LastManagers | null;
+}
+
+const fieldsSchema = z.record(z.string(), z.unknown()).catch({});
+const metadataSchema = z.object({
+  deletionTimestamp: z.string().optional().catch(undefined),
+  ownerReferences: z.array(z.object({ controller: z.boolean().optional() })).catch([]),
+});
+
+export async function contentOf(value: Uint8Array): Promise<ValueContent> {
+  const decoded = await decodeKubernetesValue(value);
+  if (decoded.kind !== 'object')
+    return { digest: digestOf(value), isEncrypted: decoded.kind === 'encrypted' };
+  const { object, incomplete } = decoded;
+  const { deletionTimestamp: markedAt, ownerReferences } = metadataSchema.parse(object.metadata);
+  return {
+    // A change may be in a field that e2d cannot decode.
+    digest: digestOf(incomplete ? value : JSON.stringify(essenceOf(object, markedAt), sortFields)),
+    markedAt,
+    hasController: ownerReferences.some(({ controller }) => controller),
+    ...managersOf(object),
+  };
+}
+
+/** Finalizers are removed one by one during a deletion, which is a part of that deletion. */
+function essenceOf(object: KubernetesObject, markedAt: string | undefined) {
+  const ofDeletion = markedAt === undefined ? [] : ['finalizers'];
+  const metadata = without(object.metadata, ['managedFields', 'generation', ...ofDeletion]);
+  return {
+    ...without(object, ['status']),
+    ...(object.kind === 'Namespace' && { spec: without(object['spec'], ofDeletion) }),
+    metadata: { ...metadata, annotations: without(metadata['annotations'], undoRules.annotations) },
+  };
+}
+
+function without(fields: unknown, names: readonly string[]) {
+  const entries = Object.entries(fieldsSchema.parse(fields ?? {}));
+  return Object.fromEntries(entries.filter(([name]) => !names.includes(name)));
+}
+
+/** The API server writes the fields of CBOR in any order. */
+function sortFields(_name: string, value: unknown): unknown {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+function digestOf(content: Uint8Array | string): string {
+  return hash('sha256', content, 'base64');
+}

@@ -1,0 +1,174 @@
+import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import {
+  isWritten,
+  type KeyGroup,
+  type KeyRow,
+  type PlannedKey,
+  type RefusalReason,
+  type RestoreOptions,
+} from '../../cluster/restore-keys/key-plan.ts';
+import { planKeys, refuseNewConflicts } from '../../cluster/restore-keys/plan-keys.ts';
+import { putBack } from '../../cluster/restore-keys/put-back.ts';
+import type { RestoreContext } from '../../cluster/restore-keys/request.ts';
+import type { StoredValue } from '../../cluster/restore-keys/stored-values.ts';
+import { ValueFile } from '../../cluster/restore-keys/value-file.ts';
+import type { Invocation } from '../command.ts';
+import { minimizeHeapGrowth } from '../heap-growth.ts';
+import { countOf } from '../output/amounts.ts';
+import { commandLineWith } from '../output/command-line.ts';
+import { confirm } from '../output/confirm.ts';
+import { StepProgress } from '../output/step-progress.ts';
+import { isOn, isVerbose } from '../own-flags.ts';
+import type { BackupHistory } from './backup-history.ts';
+import { withRestoreContext } from './key-session.ts';
+import { renderJson, renderPreview, renderRefusals } from './render-keys.ts';
+
+export interface KeyRun extends RestoreContext {
+  readonly invocation: Invocation;
+  readonly progress: StepProgress;
+}
+
+/** What a command has selected for the planner, and how it presents that. */
+export interface KeyTask {
+  /** The word to confirm with. */
+  readonly name: 'restore' | 'undo';
+  readonly values: ReadonlyMap<string, StoredValue>;
+  readonly options: Pick<RestoreOptions, 'selector' | 'outcomes' | 'deletesCreated'>;
+  /** The first lines of the preview, and the same facts as JSON. */
+  readonly heading: string;
+  readonly fields: object;
+  /** Rows for what was selected but not found. */
+  readonly missing?: readonly KeyRow[];
+  /** The arguments and flags that select the same values again, whatever happens meanwhile. */
+  readonly pinned: { readonly args: readonly string[]; readonly flags: readonly string[] };
+  /** Sees the plan before it is shown, and may throw. Returns more text for the preview. */
+  review(keys: readonly PlannedKey[]): Promise<readonly string[]>;
+  summary(written: number, skipped: number): string;
+}
+
+/** Runs `work` with the running cluster, a progress line, and a file for large values. */
+export function withKeyRun(
+  history: BackupHistory,
+  invocation: Invocation,
+  work: (run: KeyRun) => Promise<number>,
+): Promise<number> {
+  return withRestoreContext(history, invocation, (context) => {
+    // The plan of a large restore stays in memory until the end.
+    if (invocation.terminal.ownsProcess) minimizeHeapGrowth();
+    const progress = new StepProgress(invocation.terminal);
+    context.backup.progress = { show: progress.counter('revision'), end: () => progress.clear() };
+    const onOwnLine = (print: (message: string) => void) => (message: string) => {
+      progress.clear();
+      print(message);
+    };
+    const [warn, inform] = [onOwnLine(context.warn), onOwnLine(context.inform)];
+    const valueFile = new ValueFile();
+    return work({ ...context, invocation, progress, warn, inform, valueFile }).finally(() =>
+      valueFile.close(),
+    );
+  });
+}
+
+/** Plans, shows the preview, asks, writes and reports. Returns the exit code. */
+export async function applyKeys(task: KeyTask, context: KeyRun): Promise<number> {
+  const { invocation, keys, signal, progress } = context;
+  const { terminal } = invocation;
+  const options = {
+    ...task.options,
+    overwrite: isOn('overwrite', invocation),
+    includeExpired: isOn('include-expired', invocation),
+    force: isOn('force', invocation),
+  };
+  const groups = await progress.during('Comparing', () =>
+    planKeys(task.values, keys, options, signal, progress.counter('key')),
+  );
+  const details = await progress.during('Checking', () => task.review(groups.flat()));
+  const rows = [groups.flat(), task.missing ?? []].flat();
+  const [isDryRun, isJson] = [isOn('dry-run', invocation), isOn('json', invocation)];
+  const listsAll = isDryRun || isVerbose(invocation);
+  const preview = () => [task.heading, details, renderPreview(rows, { listsAll })].flat();
+  if (!isDryRun) for (const text of preview()) terminal.err(text);
+  else if (!isJson) await print([...preview(), 'Dry run: nothing was changed.\n'], context);
+  const planned = rows.filter(isWritten);
+  if (!isDryRun && planned.length > 0) await confirmAndWrite(groups, task, options, context);
+  const refused = rows.filter(({ verdict }) => verdict.action === 'refuse');
+  if (isJson) {
+    await print(renderJson({ ...task.fields, dryRun: isDryRun }, rows), context);
+    return refused.length === 0 ? 0 : 1;
+  }
+  if (!isDryRun) {
+    terminal.err(renderRefusals(planned, 'not restored'));
+    const count = planned.filter(isWritten).length;
+    terminal.out(`${task.summary(count, rows.length - count - refused.length)}\n`);
+  }
+  if (refused.length === 0) return 0;
+  throw incompleteError(refused, task, context);
+}
+
+function incompleteError(refused: readonly KeyRow[], task: KeyTask, context: KeyRun): E2dError {
+  const reasons = new Set(refused.map(({ verdict }) => 'reason' in verdict && verdict.reason));
+  const areAll = (reason: RefusalReason) => reasons.size === 1 && reasons.has(reason);
+  const error = (remedy: string) =>
+    new E2dError(`${countOf(refused.length, 'key')} cannot be restored.`, {
+      code: 'E2D_KEYS_INCOMPLETE',
+      remedy,
+    });
+  if (areAll('conflict')) return error('They were changed again, so they were left as they are.');
+  // --force also overrides other conflicts, so it is suggested only if no other was found.
+  if (!areAll('encryption-key-unknown')) {
+    // For an undo, the second deletion is a later change.
+    const flags = task.name === 'undo' && reasons.has('deleted-again') ? ['--overwrite'] : [];
+    return error(`Resolve the problems above, then run: ${pinnedCommand(task, context, flags)}`);
+  }
+  return error(
+    'Check that the EncryptionConfiguration of every API server has that key or provider, or that ' +
+      `the KMS plugin has its key ID, then run: ${pinnedCommand(task, context, ['--force'])}`,
+  );
+}
+
+/** A list of millions of keys must not pile up in memory while its reader is slow. */
+async function print(pieces: Iterable<string>, { invocation, signal }: KeyRun): Promise<void> {
+  for (const text of pieces) {
+    invocation.terminal.out(text);
+    await invocation.terminal.drained?.(signal);
+  }
+}
+
+async function confirmAndWrite(
+  groups: readonly KeyGroup[],
+  task: KeyTask,
+  options: RestoreOptions,
+  context: KeyRun,
+): Promise<void> {
+  const { invocation, keys, signal, progress } = context;
+  const command = pinnedCommand(task, context, ['--yes']);
+  if (!isOn('yes', invocation)) {
+    const count = countOf(groups.flat().filter(isWritten).length, 'key');
+    const sentence = `Change ${count} in the running cluster?`;
+    await confirm({ sentence, word: task.name, command, terminal: invocation.terminal, signal });
+    await progress.during('Comparing again', () =>
+      refuseNewConflicts(groups.flat(), keys, options, signal, progress.counter('key')),
+    );
+  }
+  const write = () => putBack(groups, context, progress.counter('key'));
+  await progress.during('Restoring', write).catch((cause: unknown) => {
+    const what = signal.aborted ? 'was interrupted' : `failed: ${textOf(cause).replace(/\.$/, '')}`;
+    throw new E2dError(`The ${task.name} ${what}. Some keys may have been written.`, {
+      code: signal.aborted ? 'E2D_INTERRUPTED' : 'E2D_KEYS_INCOMPLETE',
+      remedy: `To write the remaining keys, run: ${command}`,
+      cause,
+    });
+  });
+}
+
+/** Returns the command with its revisions, because an age or a later deletion would change them. */
+function pinnedCommand(
+  { pinned }: KeyTask,
+  { invocation }: KeyRun,
+  flags: readonly string[] = [],
+): string {
+  // These flags can write more keys, so the operator must see the preview first.
+  const without = flags.includes('--force') || flags.includes('--overwrite') ? ['yes'] : [];
+  const extra = [...pinned.flags, ...flags].join(' ');
+  return commandLineWith(extra, { ...invocation, args: pinned.args }, without).trimEnd();
+}

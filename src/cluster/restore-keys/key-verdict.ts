@@ -1,0 +1,110 @@
+import {
+  describeFinalizers,
+  type InspectedValue,
+  isKubernetesValue,
+  isMarkedForDeletion,
+} from '../../adapters/kubernetes/object-summary.ts';
+import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
+import { isKubernetesKey } from '../../adapters/kubernetes/undo-rules.ts';
+import { contentOf } from '../../adapters/kubernetes/value-content.ts';
+import type {
+  LiveSummary,
+  Outcome,
+  PlannedKey,
+  RestoreOptions,
+  SkipReason,
+  Verdict,
+} from './key-plan.ts';
+
+/** Millions of keys can have the same verdict, so they share one object. */
+const create: Verdict = { action: 'create' };
+const overwriteLive: Verdict = { action: 'overwrite' };
+const remove: Verdict = { action: 'delete' };
+const skips = new Map<SkipReason, Verdict>();
+
+export function skip(reason: SkipReason): Verdict {
+  const verdict = skips.get(reason) ?? { action: 'skip', reason };
+  skips.set(reason, verdict);
+  return verdict;
+}
+
+type Compared = Omit<PlannedKey, 'verdict' | 'warnings'>;
+
+/** Decides about one key by itself. Its conflicts with other keys are checked later. */
+export async function verdictOf(
+  compared: Compared,
+  liveValue: Buffer | undefined,
+  options: RestoreOptions,
+): Promise<Verdict> {
+  const { stored, live, leaseId } = compared;
+  const outcome = options.outcomes?.get(compared.key);
+  const obstacle =
+    outcome === undefined
+      ? checkRestore(compared, liveValue, options)
+      : await checkUndo(compared, liveValue, outcome, options);
+  if (obstacle !== null) return obstacle;
+  if (stored.leaseId !== leaseId && !options.includeExpired) return skip('lease-expired');
+  return live === undefined ? create : overwriteLive;
+}
+
+/** Returns null if the stored value can be written. */
+function checkRestore(
+  { key, stored, live }: Compared,
+  liveValue: Buffer | undefined,
+  { selector, overwrite }: RestoreOptions,
+): Verdict | null {
+  if (isMarkedForDeletion(stored)) {
+    if (!selector.isExplicit(key)) return skip('terminating');
+    const message = 'It was already marked for deletion. Pass an earlier --at.';
+    return { action: 'refuse', reason: 'terminating', message };
+  }
+  if (liveValue?.equals(stored.value)) return skip('unchanged');
+  if (live === undefined || overwrite) return null;
+  return isMarkedForDeletion(live) ? stillDeleting(key, live, selector.root) : skip('exists');
+}
+
+/** S39: compares three versions: before the action, after it, and now. */
+async function checkUndo(
+  { key, stored, live }: Compared,
+  liveValue: Buffer | undefined,
+  { digest, isMarked, isCreated, isDependent, laterChange }: Outcome,
+  { selector: { root }, overwrite, deletesCreated }: RestoreOptions,
+): Promise<Verdict | null> {
+  const now = liveValue === undefined ? null : (await contentOf(liveValue)).digest;
+  // The backup lags, so only the live value shows the most recent changes.
+  const isUntouched = laterChange === undefined && (now === digest || (now === null && isMarked));
+  const conflict = (message: string) =>
+    ({ action: 'refuse', reason: 'conflict', message, laterChange }) as const;
+  if (isCreated) {
+    if (live === undefined) return skip('unchanged');
+    if (mayBelongToKubernetes(key, stored, root)) return skip('created-object');
+    if (!deletesCreated) return skip('created');
+    return isUntouched ? remove : conflict('It was created, and changed since, so it is kept.');
+  }
+  if (isMarkedForDeletion(stored)) {
+    const message = 'Its deletion began earlier. Undo the action that began it.';
+    return isDependent ? skip('terminating') : { action: 'refuse', reason: 'terminating', message };
+  }
+  if (now === (await contentOf(stored.value)).digest) return skip('unchanged');
+  if (live && isMarkedForDeletion(live) && isPod(key, root)) return stillDeleting(key, live, root);
+  if (isUntouched || overwrite) return null;
+  return conflict('It was changed again since. To discard that change, pass --overwrite.');
+}
+
+/** S39: a deletion in etcd would skip the finalizers, and leak a volume or a load balancer. */
+function mayBelongToKubernetes(key: string, value: InspectedValue, root: string): boolean {
+  return isKubernetesValue(value) || isKubernetesKey(key, root);
+}
+
+function isPod(key: string, root: string): boolean {
+  return parseObjectKey(key, root)?.resource === 'pods';
+}
+
+/** S37: waiting can lose a volume, so it is advised only for a Pod, which the kubelet stops anyway. */
+export function stillDeleting(key: string, live: LiveSummary, root: string): Verdict {
+  const advice = isPod(key, root)
+    ? 'The deletion of a Pod cannot be cancelled. Wait until it is gone.'
+    : 'To cancel the deletion now, pass --overwrite. If it finishes, data may be destroyed.';
+  const message = `Kubernetes is still deleting it.${describeFinalizers(live)} ${advice}`;
+  return { action: 'refuse', reason: 'terminating', message };
+}

@@ -1,0 +1,175 @@
+import type {
+  StoredEvent,
+  StoredRevision,
+  WriteTimeRange,
+} from '../../../../machines/backup/change-log-segments.ts';
+import { likelyWriter } from '../../../adapters/kubernetes/likely-writer.ts';
+import { type ObjectKey, parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
+import {
+  containersOf,
+  isReaction,
+  isReleaseRecord,
+  isRoutineKey,
+  undoRules,
+} from '../../../adapters/kubernetes/undo-rules.ts';
+import { contentOf, type ValueContent } from '../../../adapters/kubernetes/value-content.ts';
+import { latin1Of } from '../../backup/key-history/key-selection.ts';
+import { isReserved } from '../selector.ts';
+
+/**
+ * How far back the classification of a write looks. It depends on nothing older, so that every
+ * reader that starts this much earlier comes to the same result.
+ */
+export const memoryMs = 60_000;
+/** A key that was written this often within `memoryMs` is a heartbeat or a counter. */
+const routineWrites = 5;
+/** An encrypted object hides its writer, so it gets the one of a write this shortly before. */
+const sameWriterMs = 2_000;
+
+export interface Write {
+  readonly key: string;
+  readonly revision: number;
+  /** `mark` begins or continues the deletion of a Kubernetes object. */
+  readonly kind: 'create' | 'change' | 'mark' | 'delete';
+}
+
+export type Role =
+  /** A step of an action. Only steps with the same source can belong to one action. */
+  | { readonly is: 'step'; readonly source: Source }
+  /** Kubernetes continues the deletion of the key `cause`. */
+  | { readonly is: 'consequence'; readonly cause: string }
+  | { readonly is: 'routine' };
+
+export type Source =
+  | { readonly kind: 'prefix'; readonly name: string }
+  | { readonly kind: 'writer'; readonly name: string }
+  | { readonly kind: 'deletion' | 'unknown'; readonly name?: undefined };
+
+export interface ClassifiedWrite {
+  readonly write: Write;
+  readonly role: Role;
+  readonly event: StoredEvent;
+}
+
+interface Remembered {
+  /** The times of the last few writes, the latest first. */
+  readonly timesMs: readonly number[];
+  readonly content: ValueContent | undefined;
+  readonly isLeased: boolean;
+}
+
+const routine: Role = { is: 'routine' };
+const deletion: Role = { is: 'step', source: { kind: 'deletion' } };
+const unknown: Role = { is: 'step', source: { kind: 'unknown' } };
+const byWriter = (name: string): Role => ({ is: 'step', source: { kind: 'writer', name } });
+
+/** Guesses which writes a person or a program made on purpose. It takes all revisions in order. */
+export class WriteClassifier {
+  readonly #root: string;
+  /** Two generations, so that old keys are forgotten without a search. */
+  #recent = new Map<string, Remembered>();
+  #older = new Map<string, Remembered>();
+  #generationMs = -Infinity;
+  #nowMs = 0;
+  #lastWriter = { role: unknown, atMs: -Infinity };
+
+  constructor(root: string) {
+    this.#root = root;
+  }
+
+  /** Leaves out e2d's own keys, and the Leases and Events of Kubernetes. */
+  async classify({ revision, seen, events }: StoredRevision): Promise<ClassifiedWrite[]> {
+    this.#advanceTo(seen.toMs);
+    const parsed = events.flatMap((event) => {
+      const key = latin1Of(event.key);
+      if (isReserved(key) || isRoutineKey(key, this.#root)) return [];
+      return { key, event, object: parseObjectKey(key, this.#root) };
+    });
+    const name = commonPrefix(parsed.flatMap(({ key, object }) => (object ? [] : key)));
+    const inPrefix: Role = { is: 'step', source: { kind: 'prefix', name } };
+    const classified: ClassifiedWrite[] = [];
+    for (const { key, event, object } of parsed) {
+      const kind = event.kind === 'delete' ? 'delete' : event.version === 1 ? 'create' : 'change';
+      if (object !== null && isReaction(object, kind === 'create')) {
+        classified.push({ write: { key, revision, kind }, role: routine, event });
+        continue;
+      }
+      const content = object && event.kind === 'put' ? await contentOf(event.value) : undefined;
+      let role: Role;
+      if (object === null) role = this.#isRoutine(key, event) ? routine : inPrefix;
+      else if (!content || content.markedAt) role = this.#ofDeletion(key, object, content);
+      // The API server writes one key at a time, so this is a restore or an undo.
+      else if (events.length > 1) role = unknown;
+      else if (isReleaseRecord(object)) role = byWriter(undoRules.helm.manager);
+      else role = this.#ofPut(content, this.#recall(key)?.content, kind === 'create', seen);
+      classified.push({
+        write: { key, revision, kind: content?.markedAt ? 'mark' : kind },
+        role,
+        event,
+      });
+      const timesMs = [this.#nowMs, ...(this.#recall(key)?.timesMs ?? [])].slice(0, routineWrites);
+      const isLeased = event.kind === 'put' && event.leaseId !== undefined;
+      this.#recent.set(key, { timesMs, content, isLeased });
+    }
+    return classified;
+  }
+
+  #isRoutine(key: string, event: StoredEvent): boolean {
+    const previous = this.#recall(key);
+    if (event.kind === 'delete') return previous?.isLeased === true;
+    return event.leaseId !== undefined || this.#isRecent(previous?.timesMs[routineWrites - 1]);
+  }
+
+  #ofDeletion(key: string, object: ObjectKey, content: ValueContent | undefined): Role {
+    const cause = [key, ...containersOf(object, this.#root)].find(
+      (one) => this.#recall(one)?.content?.markedAt,
+    );
+    if (cause !== undefined) return { is: 'consequence', cause };
+    const isOld = content?.markedAt && !this.#isRecent(Date.parse(content.markedAt));
+    return isOld && !this.#recall(key) ? { is: 'consequence', cause: key } : deletion;
+  }
+
+  #ofPut(
+    content: ValueContent,
+    previous: ValueContent | undefined,
+    isCreated: boolean,
+    seen: WriteTimeRange,
+  ): Role {
+    if (content.isEncrypted)
+      return this.#nowMs - this.#lastWriter.atMs <= sameWriterMs ? this.#lastWriter.role : unknown;
+    // Without a recent version to compare, a new time for the status shows what was written.
+    const isOfStatus = previous
+      ? previous.digest === content.digest
+      : likelyWriter(content.ofStatus ?? null, null, seen) !== null;
+    if (isCreated ? content.hasController : isOfStatus) return routine;
+    const writer = likelyWriter(content.ofContent ?? null, previous?.ofContent ?? null, seen);
+    if (writer === null) return unknown;
+    if (undoRules.controllers.some((name) => name === writer)) return routine;
+    this.#lastWriter = { role: byWriter(writer), atMs: this.#nowMs };
+    return this.#lastWriter.role;
+  }
+
+  #recall(key: string): Remembered | undefined {
+    const found = this.#recent.get(key) ?? this.#older.get(key);
+    return this.#isRecent(found?.timesMs[0]) ? found : undefined;
+  }
+
+  #isRecent(timeMs = -Infinity): boolean {
+    return this.#nowMs - timeMs <= memoryMs;
+  }
+
+  #advanceTo(timeMs: number): void {
+    this.#nowMs = timeMs;
+    if (this.#isRecent(this.#generationMs)) return;
+    [this.#older, this.#recent, this.#generationMs] = [this.#recent, new Map(), timeMs];
+  }
+}
+
+/** Returns the directory that all keys share, up to two levels deep, such as `/app/users/`. */
+function commonPrefix(keys: readonly string[]): string {
+  let [prefix = ''] = /^\/?(?:[^/]+\/){0,2}/.exec(keys[0] ?? '') ?? [];
+  for (const key of keys) {
+    while (!key.startsWith(prefix)) prefix = prefix.slice(0, -1).replace(/[^/]*$/, '');
+  }
+  return prefix;
+}

@@ -1,0 +1,89 @@
+import { ownersOf } from '../../../adapters/kubernetes/object-summary.ts';
+import { resources } from '../../../adapters/kubernetes/resources.ts';
+import { parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
+import { containersOf, isRoutineKey } from '../../../adapters/kubernetes/undo-rules.ts';
+import { latin1Of } from '../../backup/key-history/key-selection.ts';
+import { kindOf, type SearchContext } from '../changes-after.ts';
+import { isDeleting } from '../deletion.ts';
+import type { StoredValue } from '../stored-values.ts';
+import type { KeyHistory } from './key-histories.ts';
+import { afterRevision, timelineChanges } from './timeline-changes.ts';
+
+/** How long after a deletion Kubernetes is expected to have begun deleting all that goes with it. */
+const reactionMs = 10 * 60_000;
+
+/** Returns the revision at which the deletion of each object began, from `first` on. */
+export async function findDeletions(
+  { first, endMs }: { readonly first: number; readonly endMs: number },
+  root: string,
+  context: SearchContext,
+): Promise<Map<string, readonly number[]>> {
+  const deletions = new Map<string, readonly number[]>();
+  for await (const step of timelineChanges(afterRevision(first - 1), context)) {
+    // An earlier version may be in the gap.
+    if (step.kind === 'gap' || step.change.seen.toMs > endMs + reactionMs) break;
+    for (const event of step.change.events) {
+      const key = latin1Of(event.key);
+      if (deletions.has(key) || isRoutineKey(key, root) || !parseObjectKey(key, root)) continue;
+      if (isDeleting({ kind: await kindOf(event) })) deletions.set(key, [step.change.revision]);
+    }
+  }
+  return deletions;
+}
+
+/** Returns the given keys, and all deleted objects that went with one of them. */
+export function withDependents(
+  keys: Iterable<string>,
+  histories: ReadonlyMap<string, KeyHistory>,
+  root: string,
+): Set<string> {
+  const deleted = [...histories].filter(([, { digest, isMarked }]) => digest === null || isMarked);
+  const byCause = new Map<string, string[]>();
+  for (const [key, { before }] of deleted) {
+    for (const cause of before === undefined ? [] : causesOf(key, before, root)) {
+      if (!byCause.has(cause)) byCause.set(cause, []);
+      byCause.get(cause)?.push(key);
+    }
+  }
+  const found = new Set(keys);
+  for (const key of found) {
+    const {
+      before,
+      digest,
+      isMarked,
+      revisions = [],
+      revivedAt = Infinity,
+    } = histories.get(key) ?? {};
+    if (before === undefined || (digest !== null && !isMarked)) continue;
+    const causes = [key, before.object?.metadata.uid ?? key];
+    for (const dependent of causes.flatMap((cause) => byCause.get(cause) ?? [])) {
+      // What was deleted before the object, or after it had come back, did not go with it.
+      const deletedAt = histories.get(dependent)?.revisions[0] ?? 0;
+      if ((revisions[0] ?? 0) <= deletedAt && deletedAt < revivedAt) found.add(dependent);
+    }
+  }
+  return found;
+}
+
+/** Returns the keys and UIDs of the objects that this one must come back with. */
+function causesOf(key: string, value: StoredValue, root: string): readonly string[] {
+  const object = parseObjectKey(key, root);
+  if (object === null) return [];
+  return [
+    containersOf(object, root),
+    ownersOf(value).map(({ uid }) => uid),
+    object.resource === resources.volumes ? (value.object?.spec?.claimRef?.uid ?? []) : [],
+    volumeKeyOf(key, value, root) ?? [],
+  ].flat();
+}
+
+/** Returns the key of a claim's volume. */
+export function volumeKeyOf(
+  key: string,
+  { object }: StoredValue,
+  root: string,
+): string | undefined {
+  const name = object?.spec?.volumeName;
+  const isClaim = parseObjectKey(key, root)?.resource === resources.claims;
+  return isClaim && name ? `${root}/${resources.volumes}/${name}` : undefined;
+}

@@ -1,0 +1,106 @@
+import { revisions } from '../../../../machines/backup/planner/refusals.ts';
+import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
+import { parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
+import { E2dError } from '../../../base/errors/e2d-error.ts';
+import type { SearchContext } from '../changes-after.ts';
+import type { Selector } from '../selector.ts';
+import type { Write } from './classify-writes.ts';
+import { type Action, ActionGrouper, idOf, isDeletion, parseActionId } from './group-actions.ts';
+import { type Period, periodWrites } from './period-writes.ts';
+import { afterRevision, type MissingRevisions, startAfter } from './timeline-changes.ts';
+
+export interface ActionList {
+  /** The newest comes first. */
+  readonly actions: readonly Action[];
+  readonly gaps: readonly MissingRevisions[];
+  /** Set if the period begins before the backup, or before the cluster's last restore. */
+  readonly start: E2dEntry | undefined;
+  /** The last write that was read. */
+  readonly end: { readonly revision: number; readonly timeMs: number } | undefined;
+}
+
+/** Groups all keys, so that an action has the same ID with every selection. */
+export async function listActions(
+  period: Period,
+  root: string,
+  context: SearchContext,
+): Promise<ActionList> {
+  const grouper = new ActionGrouper(root);
+  const gaps: MissingRevisions[] = [];
+  let end: ActionList['end'];
+  for await (const step of periodWrites(period, root, context)) {
+    if (step.kind === 'gap') {
+      gaps.push(step);
+      grouper.interrupt();
+      continue;
+    }
+    end = { revision: step.revision, timeMs: step.seen.toMs };
+    for (const write of step.writes) grouper.add(write, end.timeMs);
+  }
+  const start = await startAfter(period.since, context);
+  return { actions: [...grouper.actions].reverse(), gaps, start, end };
+}
+
+/** The exact writes to undo. */
+export interface Mistake {
+  /** In order, and never empty. */
+  readonly writes: readonly Write[];
+  readonly endMs: number;
+}
+
+/** Finds the writes that an ID stands for, and never any others. */
+export async function findAction(
+  id: string,
+  root: string,
+  context: SearchContext,
+): Promise<Action> {
+  const { first = 1, last = 0 } = parseActionId(id) ?? {};
+  const period = { since: afterRevision(first - 1), until: afterRevision(last) };
+  const { actions } = await listActions(period, root, context);
+  const action = actions.find((one) => idOf(one) === id);
+  if (action !== undefined) return action;
+  throw new E2dError(
+    `The backup has no action ${id}. The ID is mistyped, its changes have expired, or the ` +
+      'cluster was restored since.',
+    { code: 'E2D_ACTION_UNKNOWN' },
+  );
+}
+
+/** S26: returns the selected writes of a period, or refuses if the backup may lack some. */
+export async function findWrites(
+  period: Period,
+  selector: Selector,
+  context: SearchContext,
+): Promise<Mistake> {
+  const start = await startAfter(period.since, context);
+  if (start !== undefined) {
+    const { takenAt, revision } = start.record;
+    throw incompleteError(`the changes start at ${takenAt} (revision ${revision})`);
+  }
+  const writes: Write[] = [];
+  let endMs = 0;
+  for await (const step of periodWrites(period, selector.root, context)) {
+    if (step.kind === 'gap')
+      throw incompleteError(`the change log lacks ${revisions(step.from, step.to)}`);
+    for (const { write, role } of step.writes) {
+      const isOfController = role.is === 'routine' && parseObjectKey(write.key, selector.root);
+      const counts = !isOfController || isDeletion(write) || selector.isExplicit(write.key);
+      if (!counts || !selector.matches(write.key)) continue;
+      if (period.since.kind === 'time' && step.seen.fromMs <= period.since.timeMs)
+        throw incompleteError(`revision ${step.revision} may have been written before it began`);
+      writes.push(write);
+      endMs = step.seen.toMs;
+    }
+  }
+  if (writes.length > 0) return { writes, endMs };
+  throw new E2dError('The backup has no change to the selected keys in that period.', {
+    code: 'E2D_ACTION_UNKNOWN',
+  });
+}
+
+function incompleteError(reason: string): E2dError {
+  return new E2dError(`Cannot undo that period: ${reason}.`, {
+    code: 'E2D_CHAIN_BROKEN',
+    remedy: 'Choose a shorter period, or give its ends as revisions from "e2d snapshot log".',
+  });
+}

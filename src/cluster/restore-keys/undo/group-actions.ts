@@ -1,0 +1,127 @@
+import { createHash } from 'node:crypto';
+import { parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
+import { isReleaseRecord, undoRules } from '../../../adapters/kubernetes/undo-rules.ts';
+import type { ClassifiedWrite, Source, Write } from './classify-writes.ts';
+
+/** A longer pause ends an action. kubectl and Helm limit their rate, unlike a script. */
+const maxPauseMs = { prefix: 1_000, writer: 3_000, deletion: 3_000, unknown: 3_000 };
+/** Helm waits this long for hooks and deletions by default. */
+const helmTimeoutMs = 5 * 60_000;
+const checksumRange = 16 ** 6;
+const helm: Source = { kind: 'writer', name: undoRules.helm.manager };
+
+/** Writes that probably belong together. */
+export interface Action {
+  readonly source: Source;
+  readonly startMs: number;
+  endMs: number;
+  /** In order, and never empty. */
+  writes: Write[];
+  /** The keys that Kubernetes deleted with a namespace or a definition. */
+  readonly contents: Set<string>;
+  /** A sum over the keys, revisions and values of `writes`. */
+  checksum: number;
+}
+
+/** The ID has the first and last revision, and the checksum, so it stands for exact writes. */
+export function idOf({ writes, checksum }: Action): string {
+  const digits = checksum.toString(16).padStart(6, '0');
+  return `${writes[0]?.revision}-${writes.at(-1)?.revision}-${digits}`;
+}
+
+export function parseActionId(id: string): { first: number; last: number } | null {
+  const [, first, last] = /^(\d{1,15})-(\d{1,15})-[0-9a-f]{6}$/.exec(id) ?? [];
+  return first === undefined ? null : { first: Number(first), last: Number(last) };
+}
+
+export function isDeletion({ kind }: Pick<Write, 'kind'>): boolean {
+  return kind === 'delete' || kind === 'mark';
+}
+
+/** Groups classified writes, which it takes in order. */
+export class ActionGrouper {
+  /** The oldest comes first. */
+  readonly actions = new Set<Action>();
+  readonly #root: string;
+  /** The last action of each source. */
+  readonly #open = new Map<string, Action>();
+  readonly #markedBy = new Map<string, Action>();
+  /** The actions that began with an update of a release record, by its key. */
+  readonly #releases = new Map<string, Action>();
+
+  constructor(root: string) {
+    this.#root = root;
+  }
+
+  /** No action continues across a gap in the change log. */
+  interrupt(): void {
+    this.#open.clear();
+    this.#releases.clear();
+  }
+
+  add({ write, role, event }: ClassifiedWrite, atMs: number): void {
+    const { key, revision, kind } = write;
+    if (role.is === 'consequence' && role.cause !== key)
+      this.#markedBy.get(role.cause)?.contents.add(key);
+    if (role.is !== 'step') return;
+    if (kind === 'delete') this.#resumeUninstall(key, atMs);
+    const action =
+      (role.source.kind === 'deletion' ? this.#running(helm, atMs) : undefined) ??
+      this.#running(role.source, atMs) ??
+      this.#start(role.source, write, atMs);
+    const hash = createHash('sha256').update(`${revision} ${kind} ${key}`);
+    if (event.kind === 'put') hash.update(event.value);
+    action.checksum = (action.checksum + hash.digest().readUIntBE(0, 3)) % checksumRange;
+    action.endMs = atMs;
+    action.writes.push(write);
+    if (kind === 'mark') this.#markedBy.set(key, action);
+  }
+
+  #running(source: Source, atMs: number): Action | undefined {
+    const action = this.#open.get(nameOf(source));
+    return action && atMs - action.endMs <= maxPauseMs[source.kind] ? action : undefined;
+  }
+
+  #start(source: Source, { key, kind }: Write, atMs: number): Action {
+    const contents = new Set<string>();
+    const action: Action = {
+      source,
+      startMs: atMs,
+      endMs: atMs,
+      writes: [],
+      contents,
+      checksum: 0,
+    };
+    this.actions.add(action);
+    this.#open.set(nameOf(source), action);
+    if (kind === 'change' && isReleaseRecord(parseObjectKey(key, this.#root)))
+      this.#releases.set(key, action);
+    return action;
+  }
+
+  /** An uninstallation can pause for hooks. It shows only when Helm deletes the release record. */
+  #resumeUninstall(key: string, atMs: number): void {
+    const uninstall = this.#releases.get(key);
+    this.#releases.delete(key);
+    if (uninstall === undefined || atMs - uninstall.endMs > helmTimeoutMs) return;
+    if (!uninstall.writes.slice(1).every(isDeletion)) return;
+    const namespaceOf = (one: string) => parseObjectKey(one, this.#root)?.namespace;
+    for (const action of this.actions) {
+      if (action.source.kind !== 'deletion' || action.startMs < uninstall.startMs) continue;
+      if (!action.writes.some((write) => namespaceOf(write.key) === namespaceOf(key))) continue;
+      uninstall.writes = uninstall.writes.concat(action.writes);
+      uninstall.checksum = (uninstall.checksum + action.checksum) % checksumRange;
+      for (const content of action.contents) uninstall.contents.add(content);
+      this.actions.delete(action);
+      if (this.#open.get(nameOf(action.source)) === action)
+        this.#open.delete(nameOf(action.source));
+    }
+    uninstall.writes.sort((a, b) => a.revision - b.revision);
+    uninstall.endMs = atMs;
+    this.#open.set(nameOf(helm), uninstall);
+  }
+}
+
+function nameOf({ kind, name = '' }: Source): string {
+  return `${kind} ${name}`;
+}

@@ -1,0 +1,121 @@
+import type {
+  StoredEvent,
+  StoredRevision,
+} from '../../../../machines/backup/change-log-segments.ts';
+import { revisions } from '../../../../machines/backup/planner/refusals.ts';
+import type { KeyVersion } from '../../../adapters/etcd/data-dir/database-keys.ts';
+import { likelyWriter } from '../../../adapters/kubernetes/likely-writer.ts';
+import { inspectValue } from '../../../adapters/kubernetes/object-summary.ts';
+import { contentOf } from '../../../adapters/kubernetes/value-content.ts';
+import { runWithPlan } from '../../backup/change-log/follow-plan.ts';
+import { latin1Of } from '../../backup/key-history/key-selection.ts';
+import type { LaterChange } from '../key-plan.ts';
+import { type KeyContext, readOnlyQuery } from '../request.ts';
+import { printableKey, selectorOf } from '../selector.ts';
+import { readStoredValues, type StoredValue, VersionKeeper } from '../stored-values.ts';
+import { afterRevision, timelineChanges } from './timeline-changes.ts';
+
+/** One key from before a mistake to the end of the backup. */
+export interface KeyHistory {
+  /** The revisions at which the mistake wrote it, in order. */
+  readonly revisions: readonly number[];
+  /** Undefined if the key did not exist. */
+  before?: StoredValue | undefined;
+  /** The value that the mistake left in a key that did not exist. */
+  created?: StoredValue | undefined;
+  /** The digest of what the mistake left. Null if it deleted the key. */
+  digest: string | null;
+  isMarked: boolean;
+  laterChange?: LaterChange;
+  laterDigest?: string | null;
+  /** The revision at which the key came back, or its deletion was cancelled. */
+  revivedAt?: number;
+  /** How many of `revisions` were read. */
+  count: number;
+}
+
+/** Reads the history of keys, given the revisions of their writes. None may be before `first`. */
+export async function readKeyHistories(
+  written: ReadonlyMap<string, readonly number[]>,
+  first: number,
+  context: KeyContext,
+): Promise<ReadonlyMap<string, KeyHistory>> {
+  const selector = selectorOf({ names: [...written.keys()].map(printableKey) });
+  const since = afterRevision(first - 1);
+  const from = await snapshotBefore(first, context);
+  const query = readOnlyQuery(
+    { kind: 'revision', revision: first - 1, ...(from && { from }) },
+    context,
+  );
+  const { values, plan } = await runWithPlan(context.backup, query, (chosen) =>
+    readStoredValues(chosen, selector, context),
+  );
+  for (const warning of plan.warnings) context.warn(warning);
+  const histories = new Map<string, KeyHistory>();
+  for (const [key, revisions] of written)
+    histories.set(key, {
+      revisions,
+      before: values.get(key),
+      digest: null,
+      isMarked: false,
+      count: 0,
+    });
+  const keeper = new VersionKeeper(context.valueFile);
+  for await (const step of timelineChanges(since, context, selector.selection)) {
+    if (step.kind === 'gap') {
+      context.warn(
+        `The change log lacks ${revisions(step.from, step.to)}. A change there counts as a ` +
+          'conflict only if the live value shows it.',
+      );
+      continue;
+    }
+    for (const event of step.change.events) {
+      const history = histories.get(latin1Of(event.key));
+      if (history !== undefined) await record(event, step.change, history, keeper);
+    }
+  }
+  return histories;
+}
+
+/** A revision alone can be ambiguous after a rollback. */
+async function snapshotBefore(first: number, context: KeyContext): Promise<string | undefined> {
+  for await (const step of timelineChanges(afterRevision(first - 1), context)) {
+    if (step.kind === 'change')
+      return step.history.snapshots.find(({ record }) => record.revision < first)?.id;
+  }
+  return undefined;
+}
+
+async function record(
+  event: StoredEvent,
+  { revision, seen }: StoredRevision,
+  history: KeyHistory,
+  keeper: VersionKeeper,
+): Promise<void> {
+  const replace = async (old: KeyVersion | undefined) => {
+    keeper.release(old);
+    if (event.kind === 'delete') return undefined;
+    return Object.assign(keeper.keep(event, revision), await inspectValue(event.value));
+  };
+  const isOwn = history.revisions[history.count] === revision;
+  if (!isOwn && history.count === 0) {
+    history.before = await replace(history.before);
+    return;
+  }
+  const content = event.kind === 'put' ? await contentOf(event.value) : undefined;
+  const digest = content?.digest ?? null;
+  const isMarked = content?.markedAt !== undefined;
+  const endsDeletion = history.isMarked && digest === null && history.laterChange === undefined;
+  if (isOwn || endsDeletion) {
+    if (isOwn) history.count += 1;
+    if (history.before === undefined) history.created = await replace(history.created);
+    [history.digest, history.isMarked] = [digest, isMarked];
+  } else if (digest !== history.digest || history.laterChange !== undefined) {
+    if (content !== undefined && !isMarked) history.revivedAt ??= revision;
+    const writer = likelyWriter(content?.ofContent ?? null, null, seen);
+    const time = new Date(seen.toMs).toISOString();
+    if (digest !== history.laterDigest)
+      history.laterChange = { kind: event.kind, revision, time, likelyWriter: writer };
+    history.laterDigest = digest;
+  }
+}

@@ -1,0 +1,174 @@
+import { describe, expect, test } from 'vitest';
+import type { StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
+import { contentOf } from '../../../../src/adapters/kubernetes/value-content.ts';
+import type { Outcome } from '../../../../src/cluster/restore-keys/key-plan.ts';
+import { WriteClassifier } from '../../../../src/cluster/restore-keys/undo/classify-writes.ts';
+import { withDependents } from '../../../../src/cluster/restore-keys/undo/dependents.ts';
+import { ActionGrouper } from '../../../../src/cluster/restore-keys/undo/group-actions.ts';
+import { putOf } from '../backup/change-log/segments/samples.ts';
+import { encode, encrypted, type Objects, plan } from './memory-plan.ts';
+
+type Value = Objects[string];
+
+/** Returns the verdict for a key that an action has changed from `before` to `after`. */
+async function verdictOf(
+  key: string,
+  [before, after, now]: readonly [Value | null, Value, Value | null],
+  options = {},
+) {
+  const [, value = Buffer.of()] = encode({ [key]: after })[0] ?? [];
+  const { digest, markedAt } = await contentOf(value);
+  const outcome: Outcome = {
+    ...{ digest, isMarked: markedAt !== undefined, isCreated: before === null },
+    ...{ isDependent: false, laterChange: undefined },
+  };
+  const outcomes = new Map([[`/registry/${key}`, outcome]]);
+  const live = now === null ? {} : { [key]: now };
+  return (await plan({ [key]: before ?? after }, live, { outcomes, ...options })).outcome(key);
+}
+
+describe('S39: an undo', () => {
+  const key = 'deployments/shop/web';
+  const [good, bad] = [{ spec: { replicas: 3 } }, { spec: { replicas: 0 } }];
+  const marked = { ...good, metadata: { deletionTimestamp: 'then', finalizers: ['a', 'b'] } };
+  const annotated = (name: string) => ({ ...bad, metadata: { annotations: { [name]: '2' } } });
+
+  test('leaves a key that was changed again', async () => {
+    for (const now of [{ spec: { replicas: 5 } }, annotated('team'), null]) {
+      expect(await verdictOf(key, [good, bad, now])).toBe('conflict');
+      expect(await verdictOf(key, [good, bad, now], { overwrite: true })).toBe(
+        now ? 'overwrite' : 'create',
+      );
+    }
+  });
+
+  test('ignores what controllers rewrite', async () => {
+    for (const now of [
+      { ...bad, status: { ready: 0 }, metadata: { managedFields: [{ manager: 'a' }] } },
+      annotated('deployment.kubernetes.io/revision'),
+    ])
+      expect(await verdictOf(key, [good, bad, now])).toBe('overwrite');
+    expect(await verdictOf(key, [good, bad, { ...good, status: {} }])).toBe('unchanged');
+  });
+
+  test('cancels a deletion, except that of a Pod', async () => {
+    const later = { ...marked, metadata: { ...marked.metadata, finalizers: ['b'] } };
+    expect(await verdictOf(key, [good, marked, later])).toBe('overwrite');
+    expect(await verdictOf(key, [good, marked, null])).toBe('create');
+    expect(await verdictOf('pods/shop/a', [good, marked, marked], { overwrite: true })).toBe(
+      'terminating',
+    );
+  });
+
+  test('never deletes a Kubernetes object', async () => {
+    const options = { deletesCreated: true, overwrite: true, force: true };
+    for (const value of [good, encrypted, 'undecodable'])
+      expect(await verdictOf(key, [null, value, value], options)).toBe('created-object');
+  });
+});
+
+test('S39: only what was deleted while its namespace was being deleted comes back with it', () => {
+  const before = { value: Buffer.of(), createRevision: 1, modRevision: 1, version: 1 };
+  const deletedAt = (revision: number) => ({
+    before,
+    revisions: [revision],
+    digest: null,
+    isMarked: false,
+    count: 1,
+  });
+  const histories = new Map([
+    ['/r/secrets/a/earlier', deletedAt(2)],
+    ['/r/namespaces/a', { ...deletedAt(3), revivedAt: 6 }],
+    ['/r/secrets/a/with', deletedAt(4)],
+    ['/r/secrets/b/elsewhere', deletedAt(5)],
+    ['/r/secrets/a/later', deletedAt(7)],
+  ]);
+  expect([...withDependents(['/r/namespaces/a'], histories, '/r')]).toEqual([
+    '/r/namespaces/a',
+    '/r/secrets/a/with',
+  ]);
+});
+
+const timeOf = (second: number) => new Date(second * 1_000).toISOString();
+const del = (key: string): StoredEvent => ({
+  kind: 'delete',
+  key: Buffer.from(`/registry/${key}`),
+});
+const update = (key: string, fields: object | string) => {
+  const object = { apiVersion: 'v1', kind: 'Any', metadata: {}, ...Object(fields) };
+  return putOf(`/registry/${key}`, typeof fields === 'string' ? fields : JSON.stringify(object), {
+    version: 2,
+  });
+};
+const by = (manager: string, second: number, subresource?: string) => ({
+  metadata: { managedFields: [{ manager, time: timeOf(second), subresource }] },
+});
+const mark = (key: string, second: number) =>
+  update(key, { metadata: { deletionTimestamp: timeOf(second) } });
+const release = 'secrets/apps/sh.helm.release.v1.db.v1';
+
+test.each<[string, [second: number, StoredEvent][], string[]]>([
+  [
+    'routine writes and reactions are folded away',
+    [
+      [0, update('leases/a/b', {})],
+      [1, update('minions/a', by('agent', 1, 'status'))],
+      [2, update('persistentvolumes/a', by('kube-controller-manager', 2))],
+      [3, del('pods/a/b')],
+      [4, putOf('/lock', '', { leaseId: '1' })],
+      [5, putOf('/_e2d/a', '')],
+    ],
+    [],
+  ],
+  [
+    'a change without a new manager is not taken for a recent write of the status',
+    [
+      [0, update('deployments/a/b', { ...by('operator', 0, 'status'), spec: 3 })],
+      [1, update('deployments/a/b', { ...by('operator', 0, 'status'), spec: 0 })],
+    ],
+    ['unknown 2'],
+  ],
+  [
+    'two writers at the same time are told apart, and an encrypted object gets the last one',
+    [
+      [0, update('configmaps/a/b', by('one', 0))],
+      [0, update('configmaps/a/c', by('two', 0))],
+      [1, update('configmaps/a/d', by('one', 1))],
+      [1, update('secrets/a/e', encrypted)],
+    ],
+    ['one 1,3,4', 'two 2'],
+  ],
+  [
+    'the contents of a namespace are no action of their own',
+    [
+      [0, mark('namespaces/a', 0)],
+      [6, del('secrets/a/b')],
+      [6, del('secrets/other/b')],
+      [12, del('namespaces/a')],
+    ],
+    ['deletion 1', 'deletion 3'],
+  ],
+  [
+    'an uninstallation is one action although its hooks take time',
+    [
+      [0, update(release, encrypted)],
+      [20, del('clusterroles/db')],
+      [20, del('secrets/apps/db')],
+      [30, del('secrets/other/db')],
+      [90, del(release)],
+    ],
+    ['helm 1,2,3,5', 'deletion 4'],
+  ],
+])('in the list, %s', async (_, events, expected) => {
+  const [classifier, grouper] = [new WriteClassifier('/registry'), new ActionGrouper('/registry')];
+  for (const [index, [second, event]] of events.entries()) {
+    const seen = { fromMs: second * 1_000, toMs: second * 1_000 };
+    const change = { revision: index + 1, seen, leases: [], events: [event] };
+    for (const write of await classifier.classify(change)) grouper.add(write, seen.toMs);
+  }
+  const actions = [...grouper.actions].map(
+    ({ source, writes }) =>
+      `${source.name ?? source.kind} ${writes.map(({ revision }) => revision)}`,
+  );
+  expect(actions).toEqual(expected);
+});
