@@ -5,6 +5,7 @@ import { readProjectFile } from './project-files.ts';
 const likeCopyTest = 'test/integration/cluster/restore/copy.test.ts does the same';
 const likeRealServers =
   'test/integration/adapters/object-stores/real-servers.test.ts does the same';
+const likeUndoTest = 'test/integration/cluster/restore/undo.test.ts does the same';
 const byCopyTest = 'test/pods/chart-copy.test.ts runs it';
 const byOutageTest = 'test/pods/chart-outages.test.ts runs it';
 const repeatsGuide = 'repeats a command of a guide, as the last test checks';
@@ -114,7 +115,10 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/restore/kubernetes-rollback.md: Roll back Kubernetes, 3':
     'test/integration/cluster/restore/moment.test.ts does the same',
   'docs/restore/kubernetes-rollback.md: Roll back Kubernetes, 4': 'needs a kubelet',
-  'docs/restore/keys.md: Restore deleted keys or a Kubernetes namespace':
+  'docs/restore/undo.md: Undo a mistake': likeUndoTest,
+  'docs/restore/undo.md: Find the action': likeUndoTest,
+  "docs/restore/undo.md: If the backup's pod is unreachable": 'needs a node of kubeadm',
+  'docs/restore/undo.md: Restore keys from a point in time':
     'test/integration/cluster/restore/restore-keys.test.ts does the same',
   'docs/restore/offline.md: Restore all nodes at once':
     'test/integration/cli/snapshot-restore.test.ts does the same with its own snapshot',
@@ -123,8 +127,7 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/restore/without-e2d.md: Encrypted snapshot':
     'test/integration/cli/snapshot-stock-tools.test.ts runs it',
   'docs/runbooks/a-clock-is-wrong.md: A clock is wrong': 'sets the clock of the whole machine',
-  'docs/runbooks/a-key-was-deleted.md: A key was deleted':
-    'test/integration/cluster/restore/moment.test.ts does the same',
+  'docs/runbooks/a-key-was-deleted.md: A key was deleted': likeUndoTest,
   'docs/runbooks/a-key-was-deleted.md: A key was deleted, 2':
     'test/integration/cluster/restore/restore-keys.test.ts does the same',
   'docs/runbooks/a-key-was-deleted.md: A key was deleted, 3':

@@ -79,7 +79,7 @@ export const questions: readonly Question[] = [
   {
     text: 'Is there a way to restore an entire key range to an earlier version',
     source: 'https://github.com/etcd-io/etcd/issues/13328',
-    pages: ['restore/keys.md', 'runbooks/a-key-was-deleted.md'],
+    pages: ['restore/undo.md', 'runbooks/a-key-was-deleted.md'],
   },
   {
     text: 'how to rollback data to earlier time?',
