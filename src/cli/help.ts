@@ -20,7 +20,7 @@ const featured: Readonly<Record<string, readonly string[]>> = {
     'usage',
     'adopt',
   ],
-  'For a cluster that e2d runs': ['run', 'status', 'cluster', 'restore', 'recover', 'playground'],
+  'For a cluster that e2d runs': ['run', 'status', 'cluster', 'restore', 'recover'],
 };
 
 /** A featured group has no summary of its own, unlike a command. */

@@ -11,9 +11,9 @@ import { mayNameObject, withObjectKeys } from '../snapshot/object-names.ts';
 import { readUntil, toPointInTime } from '../snapshot/point-in-time.ts';
 import { type GivenPoint, pointInTime } from '../snapshot/point-in-time-flags.ts';
 import { readFilter, readListedKeys, readSelector } from '../snapshot/read-selector.ts';
-import { revertFlags } from './command.ts';
 import { printActions } from './list.ts';
 import { revert } from './revert.ts';
+import { revertFlags } from './revert-flags.ts';
 
 /** Lists recent actions, or reverts the one that the first argument names. */
 export async function run(given: Invocation): Promise<number> {
