@@ -154,6 +154,10 @@ async function hasOnlyEncrypted(prefix: string, { cluster }: Check): Promise<boo
   return hasValues;
 }
 
+const accountWarning =
+  'Kubernetes creates a new default account as soon as the deletion is cancelled. If the old one ' +
+  'had settings, such as imagePullSecrets, restore this key afterwards with --overwrite.';
+
 async function checkNamespace(object: PlannedObject, check: Check): Promise<void> {
   const { resource, name, planned } = object;
   const namespace = resource === 'namespaces' ? name : object.namespace;
@@ -169,6 +173,10 @@ async function checkNamespace(object: PlannedObject, check: Check): Promise<void
   const [live, ofNamespace] = [await check.liveValue(key), check.planned.get(key)];
   if (ofNamespace !== undefined && cancelsDeletion(ofNamespace)) {
     if (ofNamespace !== planned) planned.needs = ofNamespace;
+    if (resource === 'serviceaccounts' && name === 'default' && planned.live === undefined) {
+      planned.verdict = { action: 'skip', reason: 'recreated' };
+      addWarning(planned, accountWarning);
+    }
   } else if (isMarkedForDeletion(live)) {
     const message =
       `Kubernetes is still deleting the namespace ${namespace}.${describeFinalizers(live)} To ` +

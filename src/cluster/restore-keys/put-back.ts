@@ -32,6 +32,8 @@ type Context = Pick<RestoreContext, 'keys' | 'signal' | 'warn' | 'inform'>;
 /** The garbage collector usually acts within a second, but its requests are rate-limited. */
 const checkAfterMs = 5_000;
 const maxChecks = 12;
+/** One pass over a namespace sends a request or two for each resource. */
+const sweepMs = 10_000;
 
 /**
  * Writes the planned keys, and then checks that Kubernetes keeps them. A key that is not written,
@@ -63,17 +65,14 @@ export async function putBack(
  * passes. The pass that is under way would delete the restored contents again.
  */
 async function cancelSweeps(groups: readonly KeyGroup[], context: Context): Promise<void> {
-  const isSwept = (planned: PlannedKey) =>
-    cancelsDeletion(planned) &&
-    /\/(namespaces|customresourcedefinitions)\/[^/]+$/.test(planned.key);
-  // Kubernetes creates a new default account as soon as its namespace is active again.
-  const isAccount = ({ key, needs }: PlannedKey) =>
-    needs !== undefined && /\/serviceaccounts\/[^/]+\/default$/.test(key);
-  const first = groups.flat().filter((planned) => isSwept(planned) || isAccount(planned));
-  if (first.length === 0) return;
-  await writeKeys(first, context.keys);
+  const swept = groups
+    .flat()
+    .filter(cancelsDeletion)
+    .filter(({ key }) => /\/(namespaces|customresourcedefinitions)\/[^/]+$/.test(key));
+  if (swept.length === 0) return;
+  await writeKeys(swept, context.keys);
   context.inform('Waiting for Kubernetes to notice that the deletion is cancelled.');
-  await pause(checkAfterMs, systemClock, context.signal);
+  await pause(sweepMs, systemClock, context.signal);
   context.warn(
     'Objects that Kubernetes deleted after the preview are not restored. To check for them, run ' +
       'this command again with --dry-run, and look at the list of "e2d undo".',

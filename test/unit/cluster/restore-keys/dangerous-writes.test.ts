@@ -21,6 +21,12 @@ test.each(['namespaces/shop', 'persistentvolumeclaims/shop/a'])(
   },
 );
 
+test('a cancelled deletion of a namespace leaves its default account to Kubernetes', async () => {
+  const live = { 'namespaces/shop': { metadata: { deletionTimestamp: 'then' } } };
+  const { outcome } = await plan({ 'serviceaccounts/shop/default': {} }, live, { overwrite: true });
+  expect(outcome('serviceaccounts/shop/default')).toBe('recreated');
+});
+
 describe('S39: a volume with the policy Delete', () => {
   const [volume, claim] = ['persistentvolumes/v', 'persistentvolumeclaims/shop/a'];
   const claimRef = { namespace: 'shop', name: 'a', uid: claim };
