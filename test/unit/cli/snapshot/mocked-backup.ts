@@ -69,5 +69,7 @@ export async function backupOf(...parts: readonly Part[]) {
   vi.mocked(withRawKeys).mockImplementation((_, __, work) => work(keys as unknown as RawKeys));
   const call = (...args: readonly string[]) =>
     callE2d('snapshot', ...args, '--snapshot-backup-url', `file://${store}`);
-  return { call, written };
+  const undo = (...args: readonly string[]) =>
+    callE2d('undo', ...args, '--snapshot-backup-url', `file://${store}`);
+  return { call, undo, written };
 }
