@@ -21,6 +21,7 @@ import { LoopbackBlock } from '../../support/loopback.ts';
 import { identityOf, waitForNewLineage } from '../../support/recovery.ts';
 import { TestNode } from '../../support/test-node.ts';
 import { longTimeoutFlags } from '../../support/total-loss.ts';
+import { undoAccidents } from './accidents.ts';
 import { recoverNamespace } from './namespace-recovery.ts';
 import { useObjectNames } from './object-names.ts';
 import { recoverOwnerChains, storageFlags } from './owner-chains.ts';
@@ -111,6 +112,15 @@ async function hasRecordedMembers(): Promise<void> {
 
 describe.skipIf(!hasKubernetes)('a running control plane', () => {
   let expectNamespaceKept: () => Promise<void>;
+  let expectAccidentsUndone: () => Promise<void>;
+
+  test.skipIf(!hasHelm)(
+    'has ten accidents found with one command, and undone with one each',
+    async () => {
+      expectAccidentsUndone = await undoAccidents(plane);
+    },
+    600_000,
+  );
 
   test('gets a deleted namespace back with one command', async () => {
     expectNamespaceKept = await recoverNamespace(plane);
@@ -125,6 +135,12 @@ describe.skipIf(!hasKubernetes)('a running control plane', () => {
   test('has its objects read and restored by the names of kubectl', () => useObjectNames(plane));
 
   test('has kept the restored namespace meanwhile', () => expectNamespaceKept());
+
+  test.skipIf(!hasHelm)(
+    'has kept what the undos brought back',
+    () => expectAccidentsUndone(),
+    300_000,
+  );
 
   test('loses no object and keeps serving when the etcd leader loses its disk', async () => {
     const { api, cluster, apiServer } = plane;

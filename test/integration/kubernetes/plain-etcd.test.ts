@@ -3,6 +3,7 @@ import { BackupProcess } from '../../support/backup-process.ts';
 import { hasKubernetes } from '../../support/kubernetes/binaries.ts';
 import { ControlPlane } from '../../support/kubernetes/control-plane.ts';
 import { fileTestStore } from '../../support/shelf.ts';
+import { firstEncryptionFlags, refuseUnreadableObjects } from './changed-encryption.ts';
 import { explainUsage } from './explain-usage.ts';
 import { findWriters } from './likely-writers.ts';
 import { recoverNamespace } from './namespace-recovery.ts';
@@ -10,7 +11,7 @@ import { recoverNamespace } from './namespace-recovery.ts';
 test.skipIf(!hasKubernetes)(
   'a control plane on plain etcd gets a deleted namespace back from e2d backup, and its usage explained',
   async () => {
-    const plane = new ControlPlane({ hasPlainEtcd: true });
+    const plane = new ControlPlane({ hasPlainEtcd: true, apiServerFlags: firstEncryptionFlags });
     onTestFinished(() => plane.destroy());
     await plane.start();
     const expectNamespaceKept = await recoverNamespace(plane);
@@ -18,6 +19,7 @@ test.skipIf(!hasKubernetes)(
     await explainUsage(plane);
     await warnsOfSecrets(plane);
     await expectNamespaceKept();
+    await refuseUnreadableObjects(plane);
   },
   600_000,
 );

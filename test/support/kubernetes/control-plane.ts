@@ -107,6 +107,12 @@ export class ControlPlane {
     ]);
   }
 
+  /** The state directory of the running `e2d backup`, with `hasPlainEtcd`. */
+  get backupStateDir(): string {
+    if (this.#backup === null) throw new Error('No e2d backup is running.');
+    return this.#backup.stateDir;
+  }
+
   async start(): Promise<void> {
     if (this.#hasPlainEtcd) await this.#startPlainEtcd();
     else {

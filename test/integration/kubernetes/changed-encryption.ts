@@ -1,0 +1,57 @@
+import { expect } from 'vitest';
+import { callE2d } from '../../support/call-e2d.ts';
+import type { ControlPlane } from '../../support/kubernetes/control-plane.ts';
+import { listedActions } from '../../support/undo.ts';
+
+/** Encrypts these resources with one key, named as k3s does, and without the provider `identity`. */
+function configure(plane: ControlPlane, resources: readonly string[], time: string): string {
+  const name = `aescbckey-2026-03-09T${time}+01:00`;
+  const keys = [{ name, secret: btoa(name.slice(-32)) }];
+  const config = {
+    apiVersion: 'apiserver.config.k8s.io/v1',
+    kind: 'EncryptionConfiguration',
+    resources: [{ resources, providers: [{ aescbc: { keys } }] }],
+  };
+  return plane.file('encryption.json', JSON.stringify(config));
+}
+
+export function firstEncryptionFlags(plane: ControlPlane): readonly string[] {
+  return [`--encryption-provider-config=${configure(plane, ['limitranges'], '09:46:54')}`];
+}
+
+/** Deletes an unencrypted and an encrypted object. The API server then gets another key for both. */
+export async function refuseUnreadableObjects(plane: ControlPlane): Promise<void> {
+  const { api } = plane;
+  // The backup supplies the address and certificates of etcd, the backup store, and its key.
+  const flags = ['--state-dir', plane.backupStateDir];
+  const pair = (name: string) =>
+    ['Secret', 'LimitRange'].map((kind) => ({ apiVersion: 'v1', kind, metadata: { name } }));
+  for (const one of pair('old')) await api.apply(one);
+  for (const { metadata } of await api.list('/api/v1/secrets'))
+    await api.delete(`/api/v1/namespaces/${metadata.namespace}/secrets/${metadata.name}`);
+  await api.delete('/api/v1/namespaces/default/limitranges/old');
+  await plane.controllerManager.stop();
+  await plane.apiServer.stop();
+  configure(plane, ['secrets', 'limitranges'], '09:58:02');
+  await plane.startApiServer();
+  for (const one of pair('new')) await api.apply(one);
+  await plane.isBackedUp();
+
+  const actions = await listedActions(...flags);
+  for (const [resource, text] of [
+    ['secrets', 'It is not encrypted'],
+    ['limitranges', '09:46:54+01:00, which no live value uses'],
+  ] as const) {
+    const key = `/registry/${resource}/default/old`;
+    const id = actions.find(({ deleted }) => deleted.includes(key))?.id ?? '';
+    for (const command of [
+      ['undo', id, '--key', key, '--yes'],
+      ['snapshot', 'restore-keys', key, '--yes'],
+      ['snapshot', 'get-key', key, '--put'],
+    ]) {
+      const result = await callE2d(...command, ...flags);
+      expect(result).toMatchObject({ exit: 1, err: expect.stringContaining(text) });
+    }
+    expect(await api.list(`/api/v1/${resource}`)).toMatchObject([{ metadata: { name: 'new' } }]);
+  }
+}
