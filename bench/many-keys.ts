@@ -1,14 +1,11 @@
 /** The case of `restore-keys.ts` that restores a deleted prefix with many keys. */
-import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { once } from 'node:events';
-import { join } from 'node:path';
 import { Etcd3 } from 'etcd3';
 import { BackupProcess } from '../test/support/backup-process.ts';
 import { startEtcdCluster } from '../test/support/etcd-launcher.ts';
 import { fileTestStore } from '../test/support/shelf.ts';
-import { childEnvironment, testedE2d } from '../test/support/test-node.ts';
 import type { Row } from './compare.ts';
+import { measureCommand, type Use } from './measure-command.ts';
 
 const prefix = '/app/sessions/';
 const valueBytes = 200;
@@ -43,7 +40,9 @@ export async function measureManyKeys({ keys, isInSnapshot, runs }: Scenario): P
       if (!isInSnapshot && uses.length === 0) await fill(client, keys);
       const { header } = await client.delete().prefix(prefix);
       await backup.hasStored(Number(header.revision));
-      uses.push(await restore(flags));
+      uses.push(
+        await measureCommand(['snapshot', 'restore-keys', '--prefix', prefix, '--yes', ...flags]),
+      );
       await requireAllKeys(client, keys);
     }
   } finally {
@@ -88,32 +87,4 @@ async function requireAllKeys(client: Etcd3, keys: number): Promise<void> {
     );
     if (kvs.length !== end - at || !isExact) throw new Error(`Keys ${at} to ${end} differ.`);
   }
-}
-
-type Use = Readonly<Record<'peakMb' | 'cpuS' | 'wallS' | 'silenceS', number>>;
-
-/** Runs the command without a terminal. A silence is a time without output on standard error. */
-async function restore(flags: readonly string[]): Promise<Use> {
-  const [node = '', ...main] = testedE2d;
-  const preload = ['--require', join(import.meta.dirname, 'report-use.cjs')];
-  const command = ['snapshot', 'restore-keys', '--prefix', prefix, '--yes', ...flags];
-  const startedAtMs = performance.now();
-  const child = spawn(node, [...preload, ...main, ...command], {
-    env: childEnvironment(),
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
-  let [stderr, lastMs, silenceMs] = ['', startedAtMs, 0];
-  child.stderr.on('data', (chunk) => {
-    silenceMs = Math.max(silenceMs, performance.now() - lastMs);
-    lastMs = performance.now();
-    stderr += chunk;
-    process.stderr.write(chunk);
-  });
-  const [code] = await once(child, 'close');
-  if (code !== 0) throw new Error(`restore-keys exited with ${code}.`);
-  return {
-    ...JSON.parse(stderr.trim().split('\n').at(-1) ?? ''),
-    wallS: (performance.now() - startedAtMs) / 1_000,
-    silenceS: silenceMs / 1_000,
-  };
 }
