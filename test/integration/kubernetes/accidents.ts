@@ -157,7 +157,8 @@ export async function undoAccidents(plane: ControlPlane): Promise<() => Promise<
   const observed = sleep(observationMs);
   expect(ofApply).toMatch(/delete them with kubectl.*\n.*\/deny-all\n/);
   expect(ofApply).toMatch(/- +value: wrong\n +\+ +value: good\n/);
-  expect(ofPrune.split('\n').length, ofPrune).toBeLessThan(40);
+  // Three namespaces with three objects each, and the four roles.
+  expect(ofPrune.match(/^ {2}\/registry\//gm), ofPrune).toHaveLength(16);
   expect(ofStuck).toMatch(/cancels its deletion.*undo\.test\/cleanup/);
   expect(ofClaim).toContain('Finalizers may already have destroyed');
   return async () => {
