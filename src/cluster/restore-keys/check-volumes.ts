@@ -27,6 +27,8 @@ export async function checkVolumes(
   const under = (resource: string) =>
     keys.filter(({ key }) => key.startsWith(`${root}/${resource}/`));
   const claims = new Map(under(resources.claims).map((claim) => [claim.key, claim]));
+  for (const claim of [...claims.values()].filter(isWritten))
+    await keepNewVolume(claim, cluster, options);
   for (const volume of under(resources.volumes).filter(isWritten)) {
     const refuse = (message: string) =>
       refuseUnlessForced(volume, { reason: 'claim-missing', message }, options);
@@ -41,17 +43,39 @@ export async function checkVolumes(
         `Its reclaim policy is ${policy}, and its claim is gone, so Kubernetes would destroy its ` +
           `data. Restore it together with ${printableKey(key)}.`,
       );
-    } else if (claim !== undefined && isWritten(claim)) {
-      volume.needs = claim;
-      // The controller looks for the claim of a released volume only in its cache, which lags.
-      if (['Released', 'Failed'].includes(object?.status?.phase ?? '')) refuse(releasedMessage);
+      continue;
     }
+    if (claim !== undefined && isWritten(claim)) volume.needs = claim;
+    // The controller looks for the claim of a released volume only in its cache, which lags.
+    if (!['Released', 'Failed'].includes(object?.status?.phase ?? '')) continue;
+    refuse(releasedMessage);
+    if (claim?.verdict.action === 'create' && volume.live === undefined)
+      refuseUnlessForced(claim, { reason: 'volume-in-use', message: lostMessage }, options);
   }
+}
+
+/** A claim that was created again has a new volume, which the old claim would release. */
+async function keepNewVolume(
+  claim: PlannedKey,
+  cluster: Pick<RawKeys, 'read'>,
+  options: RestoreOptions,
+): Promise<void> {
+  const live = claim.live?.object;
+  const name = live?.spec?.volumeName;
+  if (!name || live.metadata.uid === claim.stored.object?.metadata.uid) return;
+  const volume = await readLive(`${options.selector.root}/${resources.volumes}/${name}`, cluster);
+  if (volume === undefined || volume.object?.spec?.persistentVolumeReclaimPolicy === 'Retain')
+    return;
+  const message =
+    `It was created again, and Kubernetes would destroy the data of its new volume, ${name}. ` +
+    "Set that volume's reclaim policy to Retain first.";
+  refuseUnlessForced(claim, { reason: 'volume-in-use', message }, options);
 }
 
 const encryptedMessage =
   'It is encrypted, so e2d cannot see its claim or its reclaim policy. Without the claim, ' +
   'Kubernetes may destroy its data. Restore the claim first, and then pass --force.';
+const lostMessage = 'Its volume cannot be restored, so the claim would become Lost.';
 const releasedMessage =
   'It was already released, so Kubernetes has destroyed its data or would do so. If the data ' +
   'still exists, restore the volume from a point in time when it was bound.';

@@ -43,6 +43,23 @@ describe('S39: a volume with the policy Delete', () => {
     expect((await plan(stored, live)).outcome(volume)).toBe('claim-missing');
   });
 
+  test('is refused once it is released, and so is a claim that would lack it', async () => {
+    const stored = { ...both, [volume]: { spec, status: { phase: 'Released' } } };
+    expect((await plan(stored)).outcome(claim)).toBe('volume-in-use');
+    expect((await plan(stored, { [claim]: both[claim] })).outcome(volume)).toBe('claim-missing');
+  });
+
+  test.each([
+    ['Delete', 'volume-in-use'],
+    ['Retain', 'overwrite'],
+  ])('does not release the volume of a new claim, whose policy is %s', async (policy, expected) => {
+    const live = {
+      [claim]: { metadata: { uid: 'new' }, spec: { volumeName: 'w' } },
+      'persistentvolumes/w': { spec: { persistentVolumeReclaimPolicy: policy } },
+    };
+    expect((await plan(both, live, { overwrite: true })).outcome(claim)).toBe(expected);
+  });
+
   test('is written in one transaction with its claim', async () => {
     const { cluster, write } = await plan({ ...both, ...configMaps(126) });
     await write();
