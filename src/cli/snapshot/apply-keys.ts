@@ -155,20 +155,23 @@ async function confirmAndWrite(
     const what = signal.aborted ? 'was interrupted' : `failed: ${textOf(cause).replace(/\.$/, '')}`;
     throw new E2dError(`The ${task.name} ${what}. Some keys may have been written.`, {
       code: signal.aborted ? 'E2D_INTERRUPTED' : 'E2D_KEYS_INCOMPLETE',
-      remedy: `To write the remaining keys, run: ${command}`,
+      remedy: `To write the remaining keys, run: ${discardsChanges(task, context) ? pinnedCommand(task, context) : command}`,
       cause,
     });
   });
 }
 
 /** Returns the command with its revisions, because an age or a later deletion would change them. */
-function pinnedCommand(
-  { pinned }: KeyTask,
-  { invocation }: KeyRun,
-  flags: readonly string[] = [],
-): string {
+function pinnedCommand(task: KeyTask, context: KeyRun, flags: readonly string[] = []): string {
+  const [{ pinned }, { invocation }] = [task, context];
   // These flags can write more keys, so the operator must see the preview first.
-  const without = flags.includes('--force') || flags.includes('--overwrite') ? ['yes'] : [];
+  const writesMore = flags.includes('--force') || flags.includes('--overwrite');
+  const without = writesMore || discardsChanges(task, context) ? ['yes'] : [];
   const extra = [...pinned.flags, ...flags].join(' ');
   return commandLineWith(extra, { ...invocation, args: pinned.args }, without).trimEnd();
+}
+
+/** S39: repeating such an undo would also discard what clients have written since its preview. */
+function discardsChanges({ name }: KeyTask, { invocation }: KeyRun): boolean {
+  return name === 'undo' && isOn('overwrite', invocation);
 }

@@ -114,7 +114,8 @@ export function requireOneMistake(source: KeySource, keys: readonly PlannedKey[]
     {
       code: 'E2D_DELETION_UNKNOWN',
       remedy:
-        `Nothing was written. For the value before its last change, pass --at ${Number(modRevision) - 1}. ` +
+        `Nothing was written. For the value before its last change, pass --at ${Number(modRevision) - 1} ` +
+        'with only this key. ' +
         `For the value before the deletion, pass ${source.pinFlags.join(' ')}.`,
     },
   );
