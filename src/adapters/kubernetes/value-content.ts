@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { decodeKubernetesValue, type KubernetesObject } from './decode.ts';
 import { type LastManagers, managersOf } from './likely-writer.ts';
-import { undoRules } from './undo-rules.ts';
+import { isKubernetesKey, undoRules } from './undo-rules.ts';
 
 /** What an undo needs to know about one version of a key. */
 export interface ValueContent {
@@ -22,15 +22,28 @@ const metadataSchema = z.object({
   ownerReferences: z.array(z.object({ controller: z.boolean().optional() })).catch([]),
 });
 
+/** JSON.parse rounds such a number, which would hide a change. */
+const largeNumber = /[:[,]\s*-?\d{16,}/;
+
+/** Outside Kubernetes, every byte of a value counts, whatever it looks like. */
+export async function contentAt(
+  key: string,
+  value: Uint8Array,
+  root: string,
+): Promise<ValueContent> {
+  return isKubernetesKey(key, root) ? contentOf(value) : { digest: digestOf(value) };
+}
+
 export async function contentOf(value: Uint8Array): Promise<ValueContent> {
   const decoded = await decodeKubernetesValue(value);
   if (decoded.kind !== 'object')
     return { digest: digestOf(value), isEncrypted: decoded.kind === 'encrypted' };
   const { object, incomplete } = decoded;
   const { deletionTimestamp: markedAt, ownerReferences } = metadataSchema.parse(object.metadata);
+  const essence = JSON.stringify(essenceOf(object, markedAt), sortFields);
   return {
     // A change may be in a field that e2d cannot decode.
-    digest: digestOf(incomplete ? value : JSON.stringify(essenceOf(object, markedAt), sortFields)),
+    digest: digestOf(incomplete || largeNumber.test(essence) ? value : essence),
     markedAt,
     hasController: ownerReferences.some(({ controller }) => controller),
     ...managersOf(object),

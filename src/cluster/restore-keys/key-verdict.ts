@@ -6,7 +6,7 @@ import {
 } from '../../adapters/kubernetes/object-summary.ts';
 import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
 import { isKubernetesKey } from '../../adapters/kubernetes/undo-rules.ts';
-import { contentOf } from '../../adapters/kubernetes/value-content.ts';
+import { contentAt } from '../../adapters/kubernetes/value-content.ts';
 import type {
   LiveSummary,
   Outcome,
@@ -70,7 +70,7 @@ async function checkUndo(
   { digest, isMarked, isCreated, isDependent, laterChange }: Outcome,
   { selector: { root }, overwrite, deletesCreated }: RestoreOptions,
 ): Promise<Verdict | null> {
-  const now = liveValue === undefined ? null : (await contentOf(liveValue)).digest;
+  const now = liveValue === undefined ? null : (await contentAt(key, liveValue, root)).digest;
   // The backup lags, so only the live value shows the most recent changes.
   const isUntouched = laterChange === undefined && (now === digest || (now === null && isMarked));
   const conflict = (message: string) =>
@@ -85,7 +85,7 @@ async function checkUndo(
     const message = 'Its deletion began earlier. Undo the action that began it.';
     return isDependent ? skip('terminating') : { action: 'refuse', reason: 'terminating', message };
   }
-  if (now === (await contentOf(stored.value)).digest) return skip('unchanged');
+  if (now === (await contentAt(key, stored.value, root)).digest) return skip('unchanged');
   if (live && isMarkedForDeletion(live) && isPod(key, root)) return stillDeleting(key, live, root);
   if (isUntouched || overwrite) return null;
   return conflict('It was changed again since. To discard that change, pass --overwrite.');

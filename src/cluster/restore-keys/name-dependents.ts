@@ -36,7 +36,11 @@ export async function nameDependents(
     const first = revision + 1;
     const deletions = await findDeletions({ first, endMs: deletion.end.seenMs }, root, context);
     if (![...deletions.keys()].some(isOmitted)) return;
-    const histories = await readKeyHistories(deletions, first, { ...context, warn: () => {} });
+    const histories = await readKeyHistories(
+      deletions,
+      { first, root },
+      { ...context, warn: () => {} },
+    );
     const omitted = [...withDependents(restored, histories, root)].filter(isOmitted);
     const live = await context.keys.read(omitted);
     const missing = omitted.filter((key) => !live.has(key));

@@ -87,6 +87,8 @@ export class WriteClassifier {
     });
     const name = commonPrefix(parsed.flatMap(({ key, object }) => (object ? [] : key)));
     const inPrefix: Role = { is: 'step', source: { kind: 'prefix', name } };
+    // A transaction is one step, even if some of its writes look routine.
+    const isStep = parsed.some(({ key, event, object }) => !object && !this.#isRoutine(key, event));
     const classified: ClassifiedWrite[] = [];
     for (const { key, event, object } of parsed) {
       const kind = event.kind === 'delete' ? 'delete' : event.version === 1 ? 'create' : 'change';
@@ -96,7 +98,7 @@ export class WriteClassifier {
       }
       const content = object && event.kind === 'put' ? await contentOf(event.value) : undefined;
       let role: Role;
-      if (object === null) role = this.#isRoutine(key, event) ? routine : inPrefix;
+      if (object === null) role = isStep ? inPrefix : routine;
       else if (!content || content.markedAt) role = this.#ofDeletion(key, object, content);
       // The API server writes one key at a time, so this is a restore or an undo.
       else if (events.length > 1) role = unknown;

@@ -6,7 +6,8 @@ import { revisions } from '../../../../machines/backup/planner/refusals.ts';
 import type { KeyVersion } from '../../../adapters/etcd/data-dir/database-keys.ts';
 import { likelyWriter } from '../../../adapters/kubernetes/likely-writer.ts';
 import { inspectValue } from '../../../adapters/kubernetes/object-summary.ts';
-import { contentOf } from '../../../adapters/kubernetes/value-content.ts';
+import { isKubernetesKey } from '../../../adapters/kubernetes/undo-rules.ts';
+import { contentAt } from '../../../adapters/kubernetes/value-content.ts';
 import { runWithPlan } from '../../backup/change-log/follow-plan.ts';
 import { latin1Of } from '../../backup/key-history/key-selection.ts';
 import type { LaterChange } from '../key-plan.ts';
@@ -37,7 +38,7 @@ export interface KeyHistory {
 /** Reads the history of keys, given the revisions of their writes. None may be before `first`. */
 export async function readKeyHistories(
   written: ReadonlyMap<string, readonly number[]>,
-  first: number,
+  { first, root }: { readonly first: number; readonly root: string },
   context: KeyContext,
 ): Promise<ReadonlyMap<string, KeyHistory>> {
   const selector = selectorOf({ names: [...written.keys()].map(printableKey) });
@@ -71,7 +72,7 @@ export async function readKeyHistories(
     }
     for (const event of step.change.events) {
       const history = histories.get(latin1Of(event.key));
-      if (history !== undefined) await record(event, step.change, history, keeper);
+      if (history !== undefined) await record(event, step.change, history, { keeper, root });
     }
   }
   return histories;
@@ -90,7 +91,7 @@ async function record(
   event: StoredEvent,
   { revision, seen }: StoredRevision,
   history: KeyHistory,
-  keeper: VersionKeeper,
+  { keeper, root }: { readonly keeper: VersionKeeper; readonly root: string },
 ): Promise<void> {
   const replace = async (old: KeyVersion | undefined) => {
     keeper.release(old);
@@ -102,15 +103,18 @@ async function record(
     history.before = await replace(history.before);
     return;
   }
-  const content = event.kind === 'put' ? await contentOf(event.value) : undefined;
+  const key = latin1Of(event.key);
+  const content = event.kind === 'put' ? await contentAt(key, event.value, root) : undefined;
   const digest = content?.digest ?? null;
   const isMarked = content?.markedAt !== undefined;
   const endsDeletion = history.isMarked && digest === null && history.laterChange === undefined;
+  // A client that writes the same value again, perhaps with a new lease, relies on it.
+  const isPlain = !isKubernetesKey(key, root);
   if (isOwn || endsDeletion) {
     if (isOwn) history.count += 1;
     if (history.before === undefined) history.created = await replace(history.created);
     [history.digest, history.isMarked] = [digest, isMarked];
-  } else if (digest !== history.digest || history.laterChange !== undefined) {
+  } else if (digest !== history.digest || history.laterChange !== undefined || isPlain) {
     if (content !== undefined && !isMarked) history.revivedAt ??= revision;
     const writer = likelyWriter(content?.ofContent ?? null, null, seen);
     const time = new Date(seen.toMs).toISOString();

@@ -57,7 +57,7 @@ export async function readUndoSource(
       parseObjectKey(key, root)?.resource === 'pods' ? (written.get(key) ?? []) : [];
     written.set(key, marked < (revisions[0] ?? 0) ? [marked, ...revisions] : revisions);
   }
-  const histories = await readKeyHistories(written, first, context);
+  const histories = await readKeyHistories(written, { first, root }, context);
   const selected = [...withDependents(own.keys(), histories, root)].filter(matches);
   const [values, outcomes] = [new Map<string, StoredValue>(), new Map<string, Outcome>()];
   for (const key of withDependents(selected, histories, root)) {

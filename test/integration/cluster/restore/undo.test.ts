@@ -106,7 +106,12 @@ test('an undo asks first, can be repeated after an interruption, and can be undo
   const spy = vi.spyOn(RawKeys.prototype, 'putAll');
   onTestFinished(() => spy.mockRestore());
   spy.mockImplementationOnce(putAll).mockRejectedValueOnce(new Error('connection lost'));
-  expect((await undo(id, '--yes')).err).toContain('To write the remaining keys');
+  expect((await undo(id, '--yes')).err).toMatch(/To write the remaining keys.* --yes/);
+  // Without a new preview, this command would discard what clients write meanwhile.
+  spy.mockRejectedValueOnce(new Error('connection lost'));
+  const { err } = await undo(id, '--overwrite', '--yes');
+  expect(err).toMatch(/To write the remaining keys.* --overwrite/);
+  expect(err).not.toContain('--yes');
   spy.mockImplementationOnce(async function (this: RawKeys, puts) {
     await put(puts[0]?.key ?? '', 'of a client');
     return putAll.call(this, puts);
@@ -124,6 +129,36 @@ test('an undo asks first, can be repeated after an interruption, and can be undo
   expect((await undo(...period)).err).toMatch(/200 keys: created by this action/);
   expect(await undo(...period, '--delete-created')).toMatchObject({ exit: 0 });
   expect(await valuesOf('/many/')).toEqual({});
+});
+
+test('S39: a created key that a client has registered again is not deleted', async () => {
+  const created = await put('/services/a', 'address');
+  const { ID: lease } = await etcd.leaseClient.leaseGrant({ TTL: 600 });
+  const [key, value] = [Buffer.from('/services/a'), Buffer.from('address')];
+  await etcd.kv.put({ key, value, lease });
+  const period = [`${created - 1}..${created}`, '--prefix', '/services/'];
+  expect(await undo(...period, '--delete-created', '--yes')).toMatchObject({ exit: 1 });
+  expect(await valuesOf('/services/')).toEqual({ '/services/a': 'address' });
+});
+
+test('S39: a plain key has no status to ignore', async () => {
+  const job = (count: number, status: string) =>
+    JSON.stringify({ apiVersion: 'v1', kind: 'Job', metadata: {}, spec: { count }, status });
+  await put('/jobs/a', job(1, 'open'));
+  const mistake = await put('/jobs/a', job(2, 'open'));
+  await put('/jobs/a', job(2, 'paid'));
+  await undo(`${mistake - 1}..${mistake}`, '--prefix', '/jobs/', '--yes');
+  expect(await valuesOf('/jobs/')).toEqual({ '/jobs/a': job(2, 'paid') });
+});
+
+test('an action has all writes of its transaction, also those that look routine', async () => {
+  const { ID: lease } = await etcd.leaseClient.leaseGrant({ TTL: 600 });
+  await put('/whole/plain', 'a');
+  await etcd.kv.put({ key: Buffer.from('/whole/leased'), value: Buffer.from('b'), lease });
+  await sleep(betweenBurstsMs);
+  const { header } = await etcd.delete().prefix('/whole/').exec();
+  await undo((await newestAction('/whole/', Number(header.revision))).id, '--yes');
+  expect(await valuesOf('/whole/')).toEqual({ '/whole/plain': 'a', '/whole/leased': 'b' });
 });
 
 test('log and diff show changes of text and JSON, and restore-keys quotes a line of diff', async () => {

@@ -51,6 +51,13 @@ describe('S39: an undo', () => {
     expect(await verdictOf(key, [good, bad, { ...good, status: {} }])).toBe('unchanged');
   });
 
+  test('sees a change of a number that JSON.parse rounds', async () => {
+    const withId = (id: string) =>
+      `{"apiVersion":"v1","kind":"A","metadata":{},"spec":{"id":${id}}}`;
+    const [after, now] = [withId('9007199254740992'), withId('9007199254740993')];
+    expect(await verdictOf(key, [good, after, now])).toBe('conflict');
+  });
+
   test('cancels a deletion, except that of a Pod', async () => {
     const later = { ...marked, metadata: { ...marked.metadata, finalizers: ['b'] } };
     expect(await verdictOf(key, [good, marked, later])).toBe('overwrite');
