@@ -26,7 +26,7 @@ test('the table holds the codes that are thrown, and no others', () => {
 
 test('a running node exits with 2 only for configuration errors', () => {
   const commandOnlyCodes =
-    /^E2D_(LOG|NO|NOT_CONFIRMED|OBJECT_NAME|ONLY_OBSERVES|OTHER_CLUSTER|SNAPSHOT|UNKNOWN|PKI|BAD_USER|BUNDLE|DB|DATA_IN_USE|WRONG_PASSWORD)(_|$)/;
+    /^E2D_(ACTION_UNKNOWN|LOG|NO|NOT_CONFIRMED|OBJECT_NAME|ONLY_OBSERVES|OTHER_CLUSTER|SNAPSHOT|UNKNOWN|PKI|BAD_USER|BUNDLE|DB|DATA_IN_USE|WRONG_PASSWORD)(_|$)/;
   const final = Object.keys(codes).filter((code) => codes[code]?.exit === 2);
   expect(final.filter((code) => !commandOnlyCodes.test(code))).toEqual([
     'E2D_BAD_CONFIG',
