@@ -1,5 +1,5 @@
 import { constants, PerformanceObserver } from 'node:perf_hooks';
-import { cachedDataVersionTag } from 'node:v8';
+import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
 import { expect, onTestFinished, test } from 'vitest';
 import { noteSpentBuffer } from '../../../../src/base/files/spent-buffers.ts';
 
@@ -10,6 +10,8 @@ test('a large stream causes collections of the young objects', async () => {
   );
   observer.observe({ type: 'gc' });
   onTestFinished(() => observer.disconnect());
+  // Another file in this process may have turned it on.
+  setFlagsFromString('--no-expose-gc');
   const acceptedCodeCache = cachedDataVersionTag();
   for (let mebibytes = 0; mebibytes < 184; mebibytes += 1) noteSpentBuffer(2 ** 20);
   expect(cachedDataVersionTag()).toBe(acceptedCodeCache);
