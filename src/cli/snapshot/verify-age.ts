@@ -1,4 +1,6 @@
+import { runOn } from '../../../machines/advice/wording.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
+import { say } from '../../base/errors/say.ts';
 import type { BackupReader } from '../../cluster/backup/listing/backup-reader.ts';
 import {
   type HealthQuery,
@@ -80,7 +82,7 @@ function notesOn(health: StoredBackupHealth) {
   const cause = isDisputed ? 'the backup is disputed' : damage;
   const disagreement =
     cause &&
-    `${cause} (rule S38): for the remedy, run "e2d status" on a node or where e2d backup runs`;
+    say`${cause} (rule S38): for the remedy, ${runOn('a machine that writes the backup', 'status')}`;
   const { missingKeyIds } = health;
   const [keys, them] = missingKeyIds?.length === 1 ? ['key', 'it'] : ['keys', 'each'];
   const keyChange =
