@@ -159,7 +159,7 @@ test('S38: the backup is unhealthy while a member counts as damaged', async () =
   const verdict = { clusterId: 'c1', memberId: 'b', number: 1, isDamaged: true };
   store.objects.put(memberVerdictKey(verdict), '{}');
   expect((await checkAt(store, 30)).text).toMatch(
-    /UNHEALTHY.*\n.*the data of b is damaged.*on a node/,
+    /UNHEALTHY.*\n.*the data of b is damaged.*on a machine that writes the backup/,
   );
   store.objects.put(memberVerdictKey({ ...verdict, number: 2, isDamaged: false }), '{}');
   expect(await checkAt(store, 30)).toMatchObject({ healthy: true });
