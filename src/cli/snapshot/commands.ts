@@ -25,7 +25,12 @@ import {
   tls,
 } from '../common-flags.ts';
 import { pointInTime, pointInTimeFlags, startPoint, untilFlag } from './point-in-time-flags.ts';
-import { kubernetesPrefixFlag, objectSelectorFlags, selectorFlags } from './selector-flags.ts';
+import {
+  includeExpiredFlag,
+  kubernetesPrefixFlag,
+  objectSelectorFlags,
+  selectorFlags,
+} from './selector-flags.ts';
 
 const retention = pick(
   'Retention',
@@ -294,9 +299,7 @@ export const snapshotCommands: readonly Command[] = [
         defaultNote: 'just before the most recent deletion began',
       }),
       overwrite: option(toggle, { help: 'replace keys that exist with a different value' }),
-      'include-expired': option(toggle, {
-        help: 'also restore keys whose lease has expired, without a lease',
-      }),
+      ...includeExpiredFlag,
       force: option(toggle, {
         help: 'restore Kubernetes objects despite conflicts or an unknown encryption key',
       }),

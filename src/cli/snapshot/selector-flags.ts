@@ -1,4 +1,4 @@
-import { file, type Kind, matching, text } from '../../base/config/kinds.ts';
+import { file, type Kind, matching, text, toggle } from '../../base/config/kinds.ts';
 import { option } from '../../base/config/option.ts';
 
 /** A flag that may be repeated. A key can contain a comma, so its values are joined by newlines. */
@@ -40,5 +40,11 @@ export const objectSelectorFlags = {
   ...selectorFlags,
   namespace: option(selectorFlags.namespace.kind, {
     help: 'Kubernetes namespace of TYPE/NAME; without such a name, select it and all its objects',
+  }),
+};
+
+export const includeExpiredFlag = {
+  'include-expired': option(toggle, {
+    help: 'also restore keys whose lease has expired, without a lease',
   }),
 };

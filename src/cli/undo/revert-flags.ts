@@ -1,5 +1,6 @@
 import { duration, toggle } from '../../base/config/kinds.ts';
 import { option } from '../../base/config/option.ts';
+import { includeExpiredFlag } from '../snapshot/selector-flags.ts';
 
 /** The flags that need an ID or a period. */
 export const revertFlags = {
@@ -9,9 +10,7 @@ export const revertFlags = {
   'delete-created': option(toggle, {
     help: 'delete the keys that the action created, unless they have changed or belong to Kubernetes',
   }),
-  'include-expired': option(toggle, {
-    help: 'also restore keys whose lease has expired, without a lease',
-  }),
+  ...includeExpiredFlag,
   force: option(toggle, {
     help: 'restore Kubernetes objects despite a failed check, such as an unknown encryption key',
   }),
