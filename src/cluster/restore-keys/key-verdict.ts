@@ -30,7 +30,7 @@ export function skip(reason: SkipReason): Verdict {
 
 type Compared = Omit<PlannedKey, 'verdict' | 'warnings'>;
 
-/** Decides about one key by itself. Its conflicts with other keys are checked later. */
+/** Returns the verdict for a single key. Conflicts with other keys are checked later. */
 export async function verdictOf(
   compared: Compared,
   liveValue: Buffer | undefined,

@@ -63,7 +63,7 @@ const deletion: Role = { is: 'step', source: { kind: 'deletion' } };
 const unknown: Role = { is: 'step', source: { kind: 'unknown' } };
 const byWriter = (name: string): Role => ({ is: 'step', source: { kind: 'writer', name } });
 
-/** Guesses which writes a person or a program made on purpose. It takes all revisions in order. */
+/** Separates deliberate writes from routine ones, using heuristics. Pass all revisions in order. */
 export class WriteClassifier {
   readonly #root: string;
   /** Two generations, so that old keys are forgotten without a search. */
