@@ -117,7 +117,8 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/restore/kubernetes-rollback.md: Roll back Kubernetes, 4': 'needs a kubelet',
   'docs/restore/undo.md: Undo a mistake': likeUndoTest,
   'docs/restore/undo.md: Find the action': likeUndoTest,
-  "docs/restore/undo.md: If the backup's pod is unreachable": 'needs a node of kubeadm',
+  "docs/restore/undo.md: If the backup's pod is unreachable":
+    'test/pods/kubeadm/backup-page.test.ts runs it',
   'docs/restore/undo.md: Restore keys from a point in time':
     'test/integration/cluster/restore/restore-keys.test.ts does the same',
   'docs/restore/offline.md: Restore all nodes at once':

@@ -1,26 +1,28 @@
-/** Follows the two pages `kubeadm-and-k3s.md` on a cluster that kubeadm installs, in one story. */
+/** Follows the pages `kubeadm-and-k3s.md` and `undo.md` on a kubeadm cluster, in one story. */
 import { X509Certificate } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { projectDirectory } from '../../architecture/project-files.ts';
-import { mockEndpoints } from '../../support/isolation.ts';
 import { run } from '../../support/pods/commands.ts';
-import { buildImage, closedUrl } from '../../support/pods/images.ts';
+import { buildImage } from '../../support/pods/images.ts';
 import { homePath, joinControlPlane, prepareInit, reinstall } from '../../support/pods/kubeadm.ts';
 import { addressOf, backupStore, clusterPath, kubeadmNodes } from '../../support/pods/layout.ts';
-import { onNode, powerOff } from '../../support/pods/nodes.ts';
+import { powerOff } from '../../support/pods/nodes.ts';
 import { docsShellBlocks, printed } from '../../support/printed-blocks.ts';
-import { waitUntil } from '../../support/wait-until.ts';
+import { confirming, eventually, inPod, sh } from './shell.ts';
+import { undoAccidents } from './undo-accidents.ts';
 
-const locations = [...docsShellBlocks().keys()].filter((at) => at.includes('/kubeadm-and-k3s.md'));
+const unreachable = "If the backup's pod is unreachable";
+const locations = [...docsShellBlocks().keys()].filter(
+  (at) => at.includes('/kubeadm-and-k3s.md') || at.endsWith(unreachable),
+);
 const prefix = `kubeadm-${Date.now()}`;
 const followed = new Set<string>();
-const inPod = 'kubectl -n kube-system exec deploy/e2d-backup --';
 const backupPods = '-n kube-system pods -l app.kubernetes.io/name=e2d-backup';
 
-/** Returns a block of either page, with the bucket filled in. */
+/** Returns a block of these pages, with the bucket filled in. */
 function block(heading: string): string {
   const location = locations.find((at) => at.endsWith(`: ${heading}`)) ?? heading;
   followed.add(location);
@@ -33,30 +35,6 @@ const exportAt = (time: string) => step(1) + step(2).replace(/\S+:00Z/, time);
 function restoreOf(nodes: readonly string[]): string {
   const members = nodes.map((node) => `${node}=https://${addressOf(node)}:2380`);
   return step(4).replace(/-n 1 (\S+) \S+/, `-n ${nodes.length} $1 ${members.join()}`);
-}
-
-/** Runs lines in root's shell on a node, and adds them to the cluster's `shell.log`. */
-async function sh(lines: string, node = 'n1'): Promise<string> {
-  const env = {
-    ...mockEndpoints(closedUrl),
-    HOME: '/root',
-    KUBECONFIG: '/etc/kubernetes/admin.conf',
-  };
-  const variables = Object.entries(env).map((pair) => pair.join('='));
-  const log = (text: unknown) =>
-    writeFileSync(clusterPath('shell.log'), `${text}\n`, { flag: 'a' });
-  log(`${new Date().toISOString()} ${node}# ${lines}`);
-  const output = onNode(node, `export ${variables.join(' ')}; cd\n${lines}`);
-  await output.then(log, (error) => log(String(error).split(lines).at(-1)));
-  return (await output).trim();
-}
-
-function eventually(lines: string): Promise<string> {
-  return waitUntil(() => sh(lines), {
-    what: `this succeeds: ${lines}`,
-    withinMs: 300_000,
-    everyMs: 4000,
-  });
 }
 
 const setting = (field: string) =>
@@ -112,10 +90,7 @@ async function deleteAndRestoreNamespace(): Promise<void> {
     'kubectl -n shop get cm/settings secret/login deploy/web -o jsonpath={..uid}{..data}';
   const before = await sh(objects);
   await sh('kubectl delete namespace shop');
-  // `script` provides the terminal on which the reader confirms.
-  await sh(`: > screen
-    { timeout 300 sh -c 'until grep -q "to confirm" screen; do sleep 1; done'; echo restore; } |
-      script -qefc '${block('Restore a deleted namespace')}' screen`);
+  await sh(confirming(block('Restore a deleted namespace'), 'restore'));
   expect(await sh(objects)).toBe(before);
   await eventually('kubectl -n shop wait pods --all --for condition=Ready');
 }
@@ -158,6 +133,9 @@ test('the chart starts the backup, and kubectl exec restores a deleted namespace
   await writeAndBackUp('installed');
   await deleteAndRestoreNamespace();
 });
+
+test('e2d undo saves two volumes, and works on the node without the pod', () =>
+  undoAccidents(block(unreachable)));
 
 test('the backup continues with the certificate from kubeadm certs renew', async () => {
   const serial = async () =>

@@ -7,6 +7,8 @@ import { nodeRoot, onNode } from './nodes.ts';
 
 const apiVersion = 'kubeadm.k8s.io/v1beta4';
 const endpoint = `${addressOf('n1')}:6443`;
+/** The controller manager creates a directory here for each volume, and really deletes it. */
+const volumes = '/tmp/hostpath_pv';
 
 /** These checks are about the kernel and the size of the machine, which the nodes share. */
 const nodeRegistration = { ignorePreflightErrors: ['SystemVerification', 'NumCPU'] };
@@ -47,6 +49,12 @@ export async function prepareInit(): Promise<void> {
     controlPlaneEndpoint: endpoint,
     imageRepository: 'localhost',
     etcd: { local: { imageTag: imageEtcdVersions['3.6'] } },
+    controllerManager: {
+      extraArgs: [{ name: 'enable-hostpath-provisioner', value: 'true' }],
+      extraVolumes: [
+        { name: 'volumes', hostPath: volumes, mountPath: volumes, pathType: 'DirectoryOrCreate' },
+      ],
+    },
     dns: { disabled: true },
     proxy: { disabled: true },
   };
