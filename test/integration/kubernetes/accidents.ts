@@ -127,25 +127,24 @@ export async function undoAccidents(plane: ControlPlane): Promise<() => Promise<
     /^changed 5 objects .*created networkpolicies\/deny-all in undo-prod$/,
   );
 
+  const undo = async (key: string, ...more: readonly string[]) => {
+    const { exit, out, err } = await callE2d('undo', touching(key).id, '--yes', ...more, ...flags);
+    expect(exit, `${key}: ${out}${err}`).toBe(0);
+    return err;
+  };
+  // e2d waits a fixed time for the namespace controller's last pass. A restart of the controller
+  // and nine other undos would slow that pass down.
+  const ofStuck = await undo(`namespaces/${stuck}`);
+
   const ofChain = touching(`${group}/levels/${prod}/l0`);
   const preview = await callE2d('undo', ofChain.id, '--dry-run', ...flags);
   expect(preview.out).toMatch(/restart kube-controller-manager before .*crictl stop/);
   await plane.controllerManager.stop();
   await plane.startControllerManager();
 
-  const undo = async (key: string, ...more: readonly string[]) => {
-    const command = ['undo', touching(key).id, '--yes', ...more, ...flags];
-    const { out, err, ...first } = await callE2d(...command);
-    // On a stalled machine, the last pass of the namespace controller outlasts e2d's wait.
-    const wasSwept = key === `namespaces/${stuck}` && err.includes('It was deleted again');
-    const { exit } = wasSwept ? await callE2d(...command, '--overwrite') : first;
-    expect(exit, `${key}: ${out}${err}`).toBe(0);
-    return err;
-  };
-  const [ofApply, ofPrune, ofStuck, ofClaim] = await Promise.all([
+  const [ofApply, ofPrune, ofClaim] = await Promise.all([
     undo(`configmaps/${prod}/c1`, '--delete-created', '--diff'),
     undo('namespaces/undo-a'),
-    undo(`namespaces/${stuck}`),
     undo(`persistentvolumeclaims/${prod}/${inUse}`),
     undo(`persistentvolumeclaims/${prod}/${forced}`),
     undo(`${group}/levels/${prod}/l0`),

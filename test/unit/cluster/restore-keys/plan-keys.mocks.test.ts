@@ -231,6 +231,17 @@ test.each([
   expect(find('secrets/shop/a')).toMatchObject({ verdict: { action: 'create' }, warnings });
 });
 
+test('the contents of a terminating namespace are written after the pass that empties it', async () => {
+  const live = { 'namespaces/shop': { metadata: { deletionTimestamp: 'then' } } };
+  const { cluster, groups, outcome } = await plan(configMaps(1), live, { overwrite: true });
+  const sweep = async () => void cluster.values.delete('/registry/configmaps/shop/0');
+  vi.mocked(pause).mockResolvedValue().mockImplementationOnce(sweep);
+  const { signal } = new AbortController();
+  await putBack(groups, { keys: cluster, signal, warn: vi.fn(), inform: vi.fn() });
+  expect(cluster.transactions).toEqual([['namespaces/shop'], ['configmaps/shop/0']]);
+  expect(outcome('configmaps/shop/0')).toBe('create');
+});
+
 describe('the check after the write', () => {
   const [top, middle, leaf] = ['deployments/shop/a', 'replicasets/shop/b', 'secrets/shop/c'];
   const [finalized, job] = ['configmaps/shop/d', 'jobs/shop/e'];
