@@ -82,7 +82,10 @@ async function checkUndo(
     return isUntouched ? remove : conflict('It was created, and changed since, so it is kept.');
   }
   if (isMarkedForDeletion(stored)) {
-    const message = 'Its deletion began earlier. Undo the action that began it.';
+    const message =
+      live && !isMarkedForDeletion(live)
+        ? 'It was being deleted before this action. To delete it again, use kubectl.'
+        : 'Its deletion began earlier. Undo the action that began it.';
     return isDependent ? skip('terminating') : { action: 'refuse', reason: 'terminating', message };
   }
   if (now === (await contentAt(key, stored.value, root)).digest) return skip('unchanged');

@@ -58,6 +58,14 @@ describe('S39: an undo', () => {
     expect(await verdictOf(key, [good, after, now])).toBe('conflict');
   });
 
+  test('does not mark an object for deletion again, and says what to do instead', async () => {
+    const outcome = { digest: null, isMarked: false, isCreated: false, isDependent: false };
+    const outcomes = new Map([[`/registry/${key}`, { ...outcome, laterChange: undefined }]]);
+    const { find } = await plan({ [key]: marked }, { [key]: good }, { outcomes });
+    const message = expect.stringContaining('use kubectl');
+    expect(find(key)?.verdict).toMatchObject({ reason: 'terminating', message });
+  });
+
   test('cancels a deletion, except that of a Pod', async () => {
     const later = { ...marked, metadata: { ...marked.metadata, finalizers: ['b'] } };
     expect(await verdictOf(key, [good, marked, later])).toBe('overwrite');
