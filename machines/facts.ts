@@ -118,6 +118,12 @@ export interface Peer {
   readonly snapshotsFail?: true;
   /** Present while it makes progress with a long snapshot. */
   readonly uploadsSnapshot?: true;
+  /** It leaves the backup to a node that announces `writesBackup`, even while its member leads. */
+  readonly keepsWriter?: true;
+  /** It writes the backup, and keeps up with etcd. */
+  readonly writesBackup?: true;
+  /** It writes the backup, but has fallen behind. */
+  readonly backupLags?: true;
   /** Its certificates are about to expire or are unusable, and an operator must act. */
   readonly certificatesEnd?: true;
   /** Its certificates make new TLS connections fail. */

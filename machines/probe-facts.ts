@@ -23,6 +23,8 @@ export interface OwnProbe {
   readonly snapshotsAreMissed?: true;
   /** This node is making progress with a long snapshot. */
   readonly uploadsSnapshot?: true;
+  /** S38: the backup has found this member's data damaged. */
+  readonly isDamaged?: true;
   /** The backup store shows that a restore test should already have run. */
   readonly restoreTestIsLate?: true;
   /** This node's latest snapshot, if a successful listing shows it missing or damaged. */

@@ -49,7 +49,12 @@ const stateNames: readonly (readonly [publicName: string, state: string])[] = [
  * These run alongside the states above. The public state has no place for them, so they
  * go by their own ids.
  */
-const unreportedStates = ['backup.duringOperation', 'auto-scaling.active', 'installed-etcd.active'];
+const unreportedStates = [
+  'backup.duringOperation',
+  'backup.active.writer.writing',
+  'auto-scaling.active',
+  'installed-etcd.active',
+];
 
 const isUnreported = (id: string): boolean => unreportedStates.some((state) => isWithin(id, state));
 

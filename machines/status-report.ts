@@ -342,7 +342,7 @@ export interface CertificateReport {
 }
 
 /**
- * The state of the cluster's snapshots. The leader's node takes them, so what the other nodes
+ * The state of the cluster's snapshots. One node takes them, so what the other nodes
  * report may be out of date.
  */
 export interface SnapshotReport {
@@ -353,6 +353,8 @@ export interface SnapshotReport {
    * it checks whether retention is due. `thinning`: it prunes old snapshots.
    */
   readonly state: 'idle' | 'resting' | 'taking' | 'taken' | 'thinning' | 'failing';
+  /** The other node that writes the backup. Absent if no node announces that role. */
+  readonly writer?: string;
   readonly last: LastSnapshotReport | null;
   /** The number of consecutive failed attempts. `fault` is the latest error message. */
   readonly failures: number;

@@ -7,11 +7,18 @@ import type { BackupContext, BackupUpdate } from './context.ts';
 import type { ChangeFacts } from './facts.ts';
 import { snapshotsAreOurs } from './responsibility.ts';
 import type { FollowedChanges, StoredChanges } from './snapshot-facts.ts';
+import { writerIsKept } from './writer.ts';
 
 export function changeLogIsDue(context: BackupContext): boolean {
   const { last } = context.backup;
   const hasOpenLog = last !== null && whyChangeLogEnded(context) === null;
-  return changeLogIsEnabled(context) && hasOpenLog && snapshotsAreOurs(context);
+  return changeLogIsEnabled(context) && hasOpenLog && changeLogIsOurs(context);
+}
+
+/** A former writer stands by like any other node, because it would keep the role afterwards. */
+function changeLogIsOurs(context: BackupContext): boolean {
+  if (context.writer !== undefined) return true;
+  return snapshotsAreOurs(context) && (context.takesSnapshots || !writerIsKept(context));
 }
 
 /** Also true after a new full snapshot, because the change log then restarts from there. */

@@ -65,4 +65,6 @@ export interface BackupFacts {
   readonly backup: SnapshotFacts;
   /** Undefined until this node has followed a change log. */
   readonly changes: ChangeFacts | undefined;
+  /** Set while this node keeps the backup. If it is `behind`, another node takes over too. */
+  readonly writer: 'current' | 'behind' | undefined;
 }

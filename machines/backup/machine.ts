@@ -7,6 +7,7 @@ import { duringOperation } from './during-operation.ts';
 import { restoreTestsRegion } from './restore-tests-region.ts';
 import { backupSetup } from './setup.ts';
 import { snapshotsRegion } from './snapshots-region.ts';
+import { writerRegion } from './writer-region.ts';
 
 const active = backupSetup.createStateConfig({
   description: 'Backs up the cluster, if this node is responsible for that.',
@@ -16,6 +17,7 @@ const active = backupSetup.createStateConfig({
     restoreTests: restoreTestsRegion,
     changeLog: changeLogRegion,
     aliveRecords: aliveRegion,
+    writer: writerRegion,
   },
 });
 

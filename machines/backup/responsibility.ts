@@ -4,21 +4,43 @@ import type { Peer } from '../facts.ts';
 import { isResponsibleNode, isSettled, ownStatus } from '../local-member/status.ts';
 import { isNodeOfMember, runsWithQuorum, votersOf } from '../quorum.ts';
 import { changeLogIsEnabled } from './change-log.ts';
+import { otherWriters, writerIsKept } from './writer.ts';
+
+type WriterView = ClusterView<'writer'>;
 
 /**
- * The managing node takes the snapshots once it is a voter with a recorded identity (`isSettled`).
- * Another node takes over if the managing node is missing, has no backup store, or fails to take
- * them.
+ * A node takes the snapshots only as a voter with a recorded identity (`isSettled`). The writer of
+ * the change log takes them. If there is none, the managing node does. Another node takes over if
+ * the managing node is missing, has no backup store, or fails to back up.
  */
-export function snapshotsAreOurs(context: ClusterView): boolean {
+export function snapshotsAreOurs(context: WriterView): boolean {
   // `e2d backup` has no peers, and runs the backup chart only while it is connected.
   if (isBackupOnly(context)) return true;
+  if (context.settings.snapshots === null || !isSettled(context)) return false;
+  if (context.writer !== undefined) return true;
+  if (otherWriters(context).length > 0 || leaderIsHandingOver(context)) return false;
+  return isResponsibleNode(context, ablePeers(context));
+}
+
+function ablePeers(context: ClusterView): readonly Peer[] {
   const able = context.peers.filter(
     (peer) => !peer.snapshotsFail && !peer.hasNoStore && !leaderSnapshotsAreMissing(peer, context),
   );
-  return (
-    context.settings.snapshots !== null && isSettled(context) && isResponsibleNode(context, able)
+  if (!writerIsKept(context)) return able;
+  // If two writers are behind, the backup store is the likely cause, and a third would add load.
+  const isStoreSlow = able.filter((peer) => peer.backupLags && runsWithQuorum(peer)).length > 1;
+  return able.filter((peer) => !peer.isDamaged && (isStoreSlow || !peer.backupLags));
+}
+
+/**
+ * A stopping node backs up its own etcd until it has transferred leadership (S30). Its successor
+ * has usually restarted already, while a stand-in may be the next to stop.
+ */
+function leaderIsHandingOver(context: ClusterView): boolean {
+  const stopping = context.peers.filter(
+    ({ liveness, status }) => liveness === 'alive' && status === 'stopping',
   );
+  return stopping.some((peer) => isNodeOfLeader(peer, context)) && writerIsKept(context);
 }
 
 /**
@@ -52,12 +74,12 @@ export function awaitsPeerSnapshot(context: ClusterView<'backup'>): boolean {
   });
 }
 
-export function snapshotsAreNotOurs(context: ClusterView): boolean {
+export function snapshotsAreNotOurs(context: WriterView): boolean {
   return !snapshotsAreOurs(context);
 }
 
 /** S34: this node lacks the encryption key, and no other node is left to take over the backup. */
-export function noNodeHasKey(context: ClusterView<'backup'>): boolean {
+export function noNodeHasKey(context: ClusterView<'backup' | 'writer'>): boolean {
   if (context.backup.fault?.code !== 'E2D_SNAPSHOT_KEY' || !snapshotsAreOurs(context)) return false;
   const voters = votersOf(context.observation?.members ?? []);
   return context.peers
@@ -69,14 +91,14 @@ export function noNodeHasKey(context: ClusterView<'backup'>): boolean {
  * This node backs up in place of the leader's e2d, which is missing or failing. Both may be
  * temporary.
  */
-export function standsInForLeader(context: ClusterView): boolean {
-  if (isBackupOnly(context)) return false;
+export function standsInForLeader(context: WriterView): boolean {
+  if (isBackupOnly(context) || context.writer !== undefined) return false;
   const status = ownStatus(context);
   return snapshotsAreOurs(context) && status?.leaderId !== status?.memberId;
 }
 
 /** Also true once this node's member is the leader, because it then takes snapshots at once. */
-export function noLongerStandsIn(context: ClusterView): boolean {
+export function noLongerStandsIn(context: WriterView): boolean {
   return !standsInForLeader(context);
 }
 

@@ -52,6 +52,15 @@ import {
   storeIsFull,
   votersHaveChanged,
 } from './taking-snapshots.ts';
+import {
+  awaitedRevisionIsStored,
+  awaitRevision,
+  becomesWriter,
+  writerLagLimitMs,
+  writerStepsDown,
+  writerWasReplaced,
+  writesMayBeUnstored,
+} from './writer.ts';
 
 export const backupSetup = chartSetup({
   context: backupContext,
@@ -88,6 +97,11 @@ export const backupSetup = chartSetup({
     noLogWasContinued,
     aliveRecordIsDue,
     aliveRecordIsNotDue,
+    becomesWriter,
+    writerStepsDown,
+    writerWasReplaced,
+    writesMayBeUnstored,
+    awaitedRevisionIsStored,
   },
   actions: {
     recordSnapshot,
@@ -105,9 +119,16 @@ export const backupSetup = chartSetup({
     forgetSnapshots,
     resetWatchPosition,
     noteAliveAttempt,
+    awaitRevision,
+    holdRole: () => ({ writer: 'current' as const }),
+    offerRole: () => ({ writer: 'behind' as const }),
+    releaseRole: () => ({ writer: undefined }),
+    beginSnapshots: () => ({ takesSnapshots: true }),
+    endSnapshots: () => ({ takesSnapshots: false }),
   },
   delays: {
     standInPause: standInPauseMs,
+    writerLagLimit: writerLagLimitMs,
     snapshotPause: snapshotPauseMs,
     snapshotRetry: snapshotRetryMs,
     replacementPause: replacementPauseMs,

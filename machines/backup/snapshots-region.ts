@@ -2,13 +2,14 @@ import { withError, withField, withOutput } from '../runtime/params.ts';
 import { backupSetup } from './setup.ts';
 import { nextSnapshotRequest, pruneRequest } from './taking-snapshots.ts';
 
-/** Snapshots are taken on the leader's node. Failures stay in this region (S19). */
+/** Snapshots are taken on one node, at first the leader's. Failures stay in this region (S19). */
 export const snapshotsRegion = backupSetup.createStateConfig({
   description: 'Takes snapshots while this node is responsible for backups (S19).',
   initial: 'idle',
   states: {
     idle: {
       description: 'Another node takes the snapshots, or no backup store is configured.',
+      entry: 'endSnapshots',
       always: [
         { guard: 'standsInForLeader', target: 'standingBy' },
         { guard: 'snapshotsAreOurs', target: 'waiting' },
@@ -21,6 +22,7 @@ export const snapshotsRegion = backupSetup.createStateConfig({
     },
     waiting: {
       description: 'Waits for the next snapshot. Without new writes, only checks the backup store.',
+      entry: 'beginSnapshots',
       always: [
         { guard: 'snapshotsAreNotOurs', target: 'idle' },
         { guard: 'votersHaveChanged', target: 'taking', meta: { rule: 'S2' } },

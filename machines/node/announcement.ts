@@ -48,6 +48,7 @@ export function announcementOf(snapshot: Announced): Announcement {
     // Earlier versions lack these abilities, which only matter in a running cluster.
     copiesKeys: flag(status === 'running'),
     readsChanges: flag(status === 'running'),
+    keepsWriter: flag(status === 'running' && settings.snapshots?.keepsWriter),
     claimsShutdown: flag(claimsShutdown(snapshot)),
     // Peers must not treat the data as lost before it is known what is still readable (S1).
     data: isBeingChecked(data) && status === 'surveying' ? 'unknown' : dataClaim(data, identity),
@@ -61,6 +62,8 @@ export function announcementOf(snapshot: Announced): Announcement {
     log: logFor(context).log,
     memberMarks: memberMarks.length === 0 ? undefined : memberMarks,
     snapshotsFail: flag(snapshotsFail(context)),
+    writesBackup: flag(context.writer === 'current' && !snapshotsFail(context)),
+    backupLags: flag(context.writer === 'behind'),
     uploadsSnapshot: flag(uploadsSnapshot(snapshot)),
     certificatesEnd: flag(context.certificates.reading?.needsCare),
     certificatesFail: flag(context.certificates.reading?.isUnusable),

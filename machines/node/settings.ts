@@ -83,6 +83,8 @@ export interface SnapshotSettings {
   readonly backupDelayMs?: number;
   /** A change log that is starting needs no snapshot. Absent in older event logs. */
   readonly awaitsChangeLog?: true;
+  /** The backup does not follow the leader. Absent in older event logs. */
+  readonly keepsWriter?: true;
   /** A replay starts no etcd, which the restore time reflects. Absent in older event logs. */
   readonly buildsDatabase?: true;
   /** The interval between full snapshots during continuous backup. */

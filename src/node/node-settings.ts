@@ -66,6 +66,7 @@ export function snapshotSettingsOf(snapshots: SnapshotConfig): SnapshotSettings 
     ...(snapshots.backupDelayMs !== null && {
       backupDelayMs: snapshots.backupDelayMs,
       awaitsChangeLog: true,
+      keepsWriter: true,
       buildsDatabase: true,
       ...withoutNulls(chartFields('continuous', snapshots)),
     }),

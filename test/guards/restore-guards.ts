@@ -639,8 +639,8 @@ export const restoreGuards: readonly Guard[] = [
     guard: 'only the node that is responsible for the cluster takes snapshots',
     prevents: 'Every member takes its own snapshots.',
     file: 'machines/backup/responsibility.ts',
-    find: 'isSettled(context) && isResponsibleNode(context, able)',
-    without: 'isSettled(context) && able !== null',
+    find: 'isResponsibleNode(context, ablePeers(context))',
+    without: 'ablePeers(context) !== null',
     caughtBy: inBackup('are taken by the leader alone'),
   },
   {

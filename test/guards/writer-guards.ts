@@ -1,6 +1,7 @@
 import type { Guard } from './guard.ts';
 
 const file = 'test/unit/cluster/backup/digests/writer.heavy.test.ts';
+const roleFile = 'test/unit/machines/backup/writer.test.ts';
 const stopFile = 'test/unit/cluster/shutdown/finish-backup.test.ts';
 
 export const writerGuards: readonly Guard[] = [
@@ -228,6 +229,26 @@ export const writerGuards: readonly Guard[] = [
       file: 'test/unit/cluster/backup/change-log/change-log.test.ts',
       test: 'that never starts',
     },
+  },
+  {
+    id: 'S30-lagging-writer',
+    rule: 'S30',
+    guard: 'a writer that is behind no longer claims the backup',
+    prevents: 'A stuck writer keeps the other nodes from backing up.',
+    file: 'machines/node/announcement.ts',
+    find: "context.writer === 'current'",
+    without: 'context.writer !== undefined',
+    caughtBy: { file: roleFile, test: 'asks for a successor' },
+  },
+  {
+    id: 'S30-writer-without-arrivals',
+    rule: 'S30',
+    guard: 'a writer counts only while its backups arrive',
+    prevents: 'The only backup is in a directory that the other nodes cannot read.',
+    file: 'machines/backup/writer.ts',
+    find: ' || probe?.snapshotsAreMissed',
+    without: ' || probe === undefined',
+    caughtBy: { file: roleFile, test: 'whose backups do not arrive' },
   },
   {
     id: 'S30-failed-uploader',

@@ -69,8 +69,8 @@ function refreshSecrets(): Promise<string> {
 async function expectBackedUp(): Promise<void> {
   const revision = writer.lastRevision;
   await namespace.waitUntil(`revision ${revision} is backed up`, async () => {
-    const { leader } = await statusIn(namespace, 'e2d-0');
-    const { snapshots } = await statusIn(namespace, leader ?? 'e2d-0');
+    const writer = (await statusIn(namespace, 'e2d-0')).snapshots?.writer;
+    const { snapshots } = await statusIn(namespace, writer ?? 'e2d-0');
     return (snapshots?.health?.restorableRevision ?? 0) >= revision;
   });
 }

@@ -164,6 +164,20 @@ export class TestCluster {
     );
   }
 
+  /** Returns the node that writes the change log, which need not be the leader. */
+  backupWriter(): Promise<TestNode> {
+    return waitUntil(
+      async () => {
+        const leader = await this.leader();
+        const asked = leader.e2dPid === null ? await this.follower() : leader;
+        const { writer, changes } = (await asked.report()).snapshots ?? {};
+        if (writer === undefined) return changes !== undefined && asked;
+        return this.nodes.find(({ name, e2dPid }) => name === writer && e2dPid !== null);
+      },
+      { what: 'a node writes the change log', withinMs: 60_000, explain: () => this.explain() },
+    );
+  }
+
   /** Returns a running follower. */
   async follower(): Promise<TestNode> {
     const leader = await this.leader();

@@ -129,7 +129,8 @@ export function describeSnapshots({ quorum, snapshots }: BackupStatus): readonly
   const { state, last, failures, fault, proof, provenAgeMs, retention } = snapshots;
   if (state === 'idle') {
     const isLost = quorum.state === 'lost' && quorum.witnesses.length === 0;
-    const taking = isLost ? 'paused until quorum returns' : 'taken by the leader';
+    const { writer = 'the leader' } = snapshots;
+    const taking = isLost ? 'paused until quorum returns' : `taken by ${writer}`;
     return [
       [taking, ...describeNewest(snapshots)].join('; '),
       ...describeNewestVerified(provenAgeMs),

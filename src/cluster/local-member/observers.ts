@@ -19,6 +19,7 @@ import { roundDatabaseBytes } from '../../../machines/database-time.ts';
 import { roundFreeBytes } from '../../../machines/defrag/disk-space.ts';
 import type { NodeEvent } from '../../../machines/node/events.ts';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
+import { isNodeOfMember } from '../../../machines/quorum.ts';
 import { probeOwn$, type TimedProbe } from '../../adapters/etcd/probes/probe-local-etcd.ts';
 import { watchClusterKeys$ } from '../../adapters/etcd/probes/watch-cluster-keys.ts';
 import type { ReadOnlySnapshotHost } from '../backup/host.ts';
@@ -72,6 +73,7 @@ function observeEtcd(resources: Resources): Observable<NodeEvent> {
         ...dataVerdictFor(probe),
         ...hostFacts(resources),
         ...lockFacts(probe, resources),
+        ...damageFacts(resources),
       },
     })),
   );
@@ -109,6 +111,12 @@ function withDatabaseSize(probe: OwnProbe, { disk }: ReadOnlyDiskHost): OwnProbe
 function lockFacts({ status }: OwnProbe, { etcd, host }: Resources): Partial<OwnProbe> {
   const lockedDatabase = etcd && 'code' in status && host.lockedDatabase?.(etcd.pid);
   return lockedDatabase ? { lockedDatabase } : {};
+}
+
+function damageFacts({ host, voters, belonging, config }: Resources): Partial<OwnProbe> {
+  const damaged = host.snapshots?.damagedAmong(voters, belonging) ?? [];
+  const own = { peerUrl: config.urls.peerAdvertise, clientUrl: config.urls.clientAdvertise };
+  return damaged.some((member) => isNodeOfMember(own, member)) ? { isDamaged: true } : {};
 }
 
 /** The fields of a probe that come from the host and not from etcd. */

@@ -52,6 +52,9 @@ const flagFields = [
   'uploadsSnapshot',
   'lacksFiles',
   'isDamaged',
+  'keepsWriter',
+  'writesBackup',
+  'backupLags',
 ] as const;
 const stages = ['acknowledged', 'committed', 'launched'] as const;
 
@@ -418,7 +421,10 @@ function announcementIn(fields: unknown): Announcement | null {
     ...(sourceMark ? { sourceMark } : {}),
     ...(runs ? { runs: runs.match(/.{8}/g) ?? [] } : {}),
     ...Object.fromEntries(
-      flagFields.filter((_, bit) => (flagBits ?? 0) & (2 ** bit)).map((flag) => [flag, true]),
+      // The `&` operator has only 32 bits.
+      flagFields
+        .filter((_, bit) => Math.floor((flagBits ?? 0) / 2 ** bit) % 2)
+        .map((flag) => [flag, true]),
     ),
   };
 }

@@ -1,3 +1,4 @@
+import { writerIsKept } from '../../../machines/backup/writer.ts';
 import {
   isAdmittedLearner,
   ownStatus,
@@ -30,7 +31,8 @@ export function probeIntervalFor(
  * Returns the probe interval for the local etcd. It is short for a learner, without quorum, and
  * while peers know of a settings request that this node has not read yet.
  */
-export function ownProbeEveryMs({ context }: NodeSnapshot): number {
+export function ownProbeEveryMs(snapshot: NodeSnapshot): number {
+  const { context } = snapshot;
   const { identity, peers } = context;
   if (ownStatus(context)?.learner || isAdmittedLearner(context)) return learnerProbeMs;
   const hasSettingsRequest = peers.some(
@@ -38,6 +40,9 @@ export function ownProbeEveryMs({ context }: NodeSnapshot): number {
   );
   const isBehind = hasSettingsRequest && identity.wantedSettings === undefined;
   if (!quorumIsHeld(context) || isBehind) return fastProbeMs;
+  // A stand-in keeps the backup, so it must first learn whether there is a new leader to take it.
+  const standsBy = snapshot.matches({ active: { running: { backup: 'standingBy' } } });
+  if (standsBy && writerIsKept(context)) return fastProbeMs;
   return desiredSizeOf(identity) === 1 ? singleNodeProbeMs : idleProbeMs;
 }
 

@@ -93,7 +93,7 @@ async function terminateFirst(stack: TestStack, [old, pooled, stays]: Three): Pr
   return [stays, fresh, pooled];
 }
 
-/** Each change of members causes a snapshot, and a new leader prunes after its first one. */
+/** Each change of members causes a snapshot, and a new writer prunes after its first one. */
 function hasPruned({ s3 }: TestStack): boolean {
   return s3.requests.some(
     ({ operation, key, status }) =>

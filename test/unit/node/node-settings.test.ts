@@ -39,6 +39,7 @@ test('records the default settings in the released format', async () => {
 const continuous = {
   backupDelayMs: 5_000,
   awaitsChangeLog: true,
+  keepsWriter: true,
   buildsDatabase: true,
   fullIntervalMs: 86_400_000,
 };

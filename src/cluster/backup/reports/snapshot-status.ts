@@ -7,6 +7,7 @@ import {
 } from '../../../../machines/backup/change-log.ts';
 import type { SnapshotFacts } from '../../../../machines/backup/facts.ts';
 import { estimateRestoreTime } from '../../../../machines/backup/restore-time.ts';
+import { otherWriters } from '../../../../machines/backup/writer.ts';
 import type { NodeContext } from '../../../../machines/context.ts';
 import type { NodeSnapshot } from '../../../../machines/runtime/snapshot.ts';
 import type {
@@ -61,13 +62,15 @@ export function snapshotReport(
   const state = snapshotState(snapshot);
   const ageMs = (atMs: number) => Math.max(0, clock.nowMs() - atMs);
   const restoreTest = restoreTestReport(backup, clock);
-  // Only the leader keeps its own restore test results up to date.
+  // Only the writer keeps its own restore test results up to date.
   const untestedMs = timeWithoutTestMs(state === 'idle' ? null : restoreTest, inputs.storeAges);
   const hasChangeLog = changeLogIsEnabled(snapshot.context);
   const restoreTime = estimateRestoreTime(snapshot.context, { hasChangeLog });
+  const [writer] = otherWriters(snapshot.context);
   return {
     storeUrl,
     state,
+    ...(writer && { writer: writer.name }),
     last: last && {
       id: last.id,
       revision: last.revision,
@@ -99,7 +102,7 @@ export function snapshotReport(
 function timeWithoutTestMs(own: RestoreTestReport | null, ages: StoreAges = {}): number {
   const { untestedMs, storeReadMs = 0 } = ages;
   if (own === null) return (untestedMs ?? 0) - firstTestGraceMs;
-  // Another node may have run a test since, while this one was not the leader.
+  // Another node may have run a test since, while this one was not the writer.
   return Math.min(own.ageMs, (untestedMs ?? Number.POSITIVE_INFINITY) + storeReadMs);
 }
 

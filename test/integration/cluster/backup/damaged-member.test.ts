@@ -24,14 +24,14 @@ async function backedUpCluster(size: number) {
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
   const written: Record<string, string> = {};
-  const reportWith = (node: TestNode, isWanted: (health: BackupHealthReport) => unknown) =>
+  const reportWith = (node: TestNode | null, isWanted: (health: BackupHealthReport) => unknown) =>
     waitUntil(
       async () => {
-        const report = await node.report();
+        const report = await (node ?? (await cluster.backupWriter())).report();
         return report.snapshots?.health && isWanted(report.snapshots.health) ? report : null;
       },
       {
-        what: `${node.name} reports ${isWanted}`,
+        what: `${node?.name ?? 'the writer'} reports ${isWanted}`,
         withinMs: 60_000,
         explain: () => cluster.explain(),
       },
@@ -41,7 +41,7 @@ async function backedUpCluster(size: number) {
     const leader = await cluster.leader();
     const revision = await putKey(leader.gateway, key, value);
     written[key] = value;
-    return reportWith(leader, (health) => (health.verifiedRevision ?? 0) >= revision);
+    return reportWith(null, (health) => (health.verifiedRevision ?? 0) >= revision);
   };
   const loseAllDisks = async () => {
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
@@ -117,10 +117,18 @@ test('S38: one damaged member of three never spoils the backup', async () => {
   await reportWith(leader, (health) => !health.damagedMembers);
   expect((await write('after the replacement')).warnings.join()).not.toMatch(/rolled back|S38/);
 
-  // A damaged member becomes the leader.
+  // A damaged member becomes the leader, and takes over the backup when its writer restarts.
+  const writer = await cluster.backupWriter();
   await damageValue(other.dataDir, correct, wrong);
   await succeeds(leader, 'switchover', '--to', `${other.name}`);
+  await writer.killE2d();
+  writer.start();
   await expectNamed(other);
+  await waitUntil(async () => (await cluster.backupWriter()) !== other, {
+    what: 'an intact member writes the backup',
+    withinMs: 60_000,
+    explain: () => cluster.explain(),
+  });
   await write('under the damaged leader');
 
   // A node that has lost its disk must not copy that leader.

@@ -40,11 +40,13 @@ test('S34: a node with the key takes over, and without one the backup stops', as
   for (const node of cluster.nodes) node.start('--snapshot-encryption-key-file', keyFile);
   await cluster.isHealthy();
   const leader = await cluster.leader();
-  await writeAndAwaitBackup(leader);
-  // The node with the key is the last in the order of takeover.
+  await writeAndAwaitBackup(await cluster.backupWriter());
+  // The node with the key is the last in the order of takeover. It starts only after the others
+  // have failed, because it would keep a backup that it took over during their restart.
   const [first, last] = cluster.nodes.filter((node) => node !== leader) as [TestNode, TestNode];
-  await Promise.all([restart(leader), restart(first)]);
+  await Promise.all([last.killE2d(), restart(leader), restart(first)]);
   await first.hasLogged(/rule S34/, 60_000);
+  last.start('--snapshot-encryption-key-file', keyFile);
   await writeAndAwaitBackup(last, leader);
 
   await restart(last);

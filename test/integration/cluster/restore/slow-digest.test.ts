@@ -36,7 +36,7 @@ async function startCluster(size: number) {
 async function putAndStore(cluster: TestCluster, key: string, state: 'verified' | 'uncompared') {
   const revision = await putKey(cluster.node(0).gateway, key, 'on');
   const isStored = async () => {
-    const health = (await (await cluster.leader()).report()).snapshots?.health;
+    const health = (await (await cluster.backupWriter()).report()).snapshots?.health;
     const isVerified = (health?.verifiedRevision ?? 0) >= revision;
     const isInState = state === 'verified' ? isVerified : health?.isUncompared && !isVerified;
     return isInState && (health?.restorableRevision ?? 0) >= revision;
@@ -55,19 +55,20 @@ function witnessesOf({ eventsDir }: TestNode): number {
   return new Set(events.join().match(/(?<="runs":\[")\w+(?=","\w+","\w+"\])/g)).size;
 }
 
-test('S35: after a change of leader, changes that are not verified yet are restored automatically', async () => {
+test('S35: after a change of writer, changes that are not verified yet are restored automatically', async () => {
   const { cluster, holdReads, loseDisks } = await startCluster(3);
   await putAndStore(cluster, 'a', 'verified');
   await expect.poll(() => cluster.nodes.map(witnessesOf)).toEqual([2, 2, 2]);
   holdReads();
+  const former = await cluster.backupWriter();
   const { dataDir } = await cluster.leader();
   const switched = await callE2d('switchover', '--data-dir', dataDir);
   expect(switched.exit, switched.err).toBe(0);
-  // The former leader may still store the first of them.
-  await putKey(cluster.node(0).gateway, 'b', 'on');
-  await expect
-    .poll(async () => (await (await cluster.leader()).report()).snapshots?.changes)
-    .toBeDefined();
+  // A new writer could not verify this change.
+  await putAndStore(cluster, 'b', 'verified');
+  expect((await cluster.backupWriter()).name).toBe(former.name);
+  await former.killE2d();
+  await cluster.backupWriter();
   await putAndStore(cluster, 'c', 'uncompared');
   await loseDisks();
   await cluster.startHealthy();

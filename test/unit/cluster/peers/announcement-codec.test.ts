@@ -73,6 +73,8 @@ describe('an announcement', () => {
       },
     ],
     ['of a node whose snapshots fail', { snapshotsFail: true }],
+    ['of the writer of the backup', { keepsWriter: true, writesBackup: true }],
+    ['of a writer that is behind', { backupLags: true }],
     ['of a node whose certificates are expiring', { certificatesEnd: true }],
     ['of a node whose etcd forbids learners', { forbidsLearners: true }],
     ['of a node whose data is damaged', { isDamaged: true }],

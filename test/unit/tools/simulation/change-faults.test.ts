@@ -1,5 +1,6 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { currentLineage } from '../../../../machines/backup/graph/current-lineage.ts';
+import { DigestReader } from '../../../../src/cluster/backup/digests/digest-reader.ts';
 import type { DriverEntry } from '../../../../src/cluster/shared/effects.ts';
 import { changeLogWritersIn } from '../../../../src/tools/simulation/change-faults.ts';
 import type { SimulatedE2dProcess } from '../../../../src/tools/simulation/simulated-e2d-process.ts';
@@ -89,11 +90,38 @@ test('a node that resumes continuous backup uploads what is pending, then idles'
   const [first] = changeLogWritersIn(world);
   const other = world.machines.find((one) => one !== first);
   if (first === undefined || other === undefined) throw new Error('nobody stores the changes');
-  await write(1, 100);
   await resultOf(run, clientOf(world, first).moveLeader(memberIdOf(other)), 3_000);
+  await write(1, 100);
+  first.killEtcd();
+  await run.pass(5_000);
   await write(2, 5_000);
   expect(changeLogWritersIn(world)).toEqual([other]);
   await resultOf(run, clientOf(world, other).moveLeader(memberIdOf(first)), 3_000);
+  other.killEtcd();
+  await run.pass(5_000);
   expect(changeLogWritersIn(world)).toEqual([first]);
   expect(uploads.length).toBeLessThan(10);
 });
+
+test.each([0, 1, 2])(
+  'S35: a move of the leader to node %i reads no digest, and a rolling restart at most two',
+  async (index) => {
+    const { run, write, strike, lose, said } = await continuousBackupWorld({ size: 3 });
+    const { world } = run;
+    const reads = vi.spyOn(DigestReader.prototype, 'keep');
+    onTestFinished(() => reads.mockRestore());
+    const [first = expect.unreachable()] = changeLogWritersIn(world);
+    await resultOf(run, clientOf(world, first).moveLeader(memberIdOf(machineAt(world, index))));
+    await write(2);
+    expect(changeLogWritersIn(world).map(({ name }) => name)).toEqual([first.name]);
+    expect(reads.mock.calls.length).toBe(0);
+    const processes = world.machines.map(({ etcd }) => etcd);
+    strike('settings-ordered');
+    await run.pass(40_000);
+    expect(world.machines.filter(({ etcd }) => processes.includes(etcd)).length).toBe(0);
+    expect(changeLogWritersIn(world).length).toBe(1);
+    expect(reads.mock.calls.length).toBeLessThanOrEqual(2);
+    const last = await write(2);
+    expect([await lose(), said()]).toEqual([last, []]);
+  },
+);

@@ -24,6 +24,7 @@ import {
 import { failed, registeringAddress, undoingRestore } from '../../../support/chart-walks.ts';
 import { installedEtcdWalks } from '../../../support/installed-etcd-walks.ts';
 import { newMachine, shutdownScenarios, storeRead } from '../../../support/shutdown-walks.ts';
+import { writerWalks } from '../../../support/writer-walks.ts';
 import { pathWalks } from './path-walks.ts';
 import { rareWalks } from './rare-walks.ts';
 import { runningWalks } from './running-walks.ts';
@@ -237,6 +238,7 @@ export const walks: Readonly<Record<string, () => ChartRun>> = {
   ...runningWalks,
   ...autoScalingWalks,
   ...installedEtcdWalks,
+  ...writerWalks,
   ...Object.fromEntries(Object.entries(backupWalks).map(([name, [walk]]) => [name, walk])),
   ...Object.fromEntries(
     Object.entries({ ...shutdownScenarios, ...checkedWalks }).map(([name, [walk]]) => [name, walk]),

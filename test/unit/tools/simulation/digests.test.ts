@@ -24,7 +24,7 @@ async function slowWorld(size: 1 | 3 = 1) {
   };
 }
 
-test('unverified changes are restored automatically after a change of leader', async () => {
+test('unverified changes are restored automatically after a change of writer', async () => {
   const { strike, until, put, isEndVerified, loseDisks, said, run } = await slowWorld(3);
   const start = strike('keeper-killed', 0.9);
   await until(() => changeLogWritersIn(run.world).length > 0);

@@ -46,6 +46,7 @@ test('S38: the backup continues without a damaged writer, which every node names
     .flatMap(({ e2dProcess }) => e2dProcess?.node.driver.snapshot.context.peers ?? [])
     .flatMap(({ name, isDamaged }) => (isDamaged ? name : []));
   expect(announced).toEqual([damaged.name, damaged.name]);
+  expect(changeLogWritersIn(world).map((writer) => writer === damaged)).toEqual([false]);
   const { resources } = damaged.e2dProcess?.node ?? expect.unreachable();
   const shrink = { step: { kind: 'order', wanted: { memberCount: 1 } } } as never;
   const following = followControl(resources, shrink, new AbortController().signal).catch(String);

@@ -26,7 +26,7 @@ async function revisionsIn({
   return found;
 }
 
-test('S6: every write is backed up although the leader is killed', async () => {
+test('S6: every write is backed up although the writer is killed', async () => {
   const kept = fileTestStore(['--backup-delay', '1s']);
   onTestFinished(kept.remove);
   const cluster = new TestCluster({ size: 3, flags: kept.shelf.flags });
@@ -43,8 +43,8 @@ test('S6: every write is backed up although the leader is killed', async () => {
     { what: 'changes are being stored', withinMs: 60_000, explain: () => cluster.explain() },
   );
   await writer.hasWritten(100);
-  const leader = await cluster.leader();
-  await leader.killBoth();
+  const backupWriter = await cluster.backupWriter();
+  await backupWriter.killBoth();
   await writer.hasWritten(100);
   await writer.stop();
   const late = writer.acknowledged.filter(({ revision }) => revision > first.revision);
@@ -67,7 +67,7 @@ test('S6: every write is backed up although the leader is killed', async () => {
   expect((await kept.shelf.snapshots()).length, 'full snapshots are rare').toBeLessThan(8);
   const output = await Promise.all(
     cluster.nodes
-      .filter((node) => node !== leader)
+      .filter((node) => node !== backupWriter)
       .map(async (node) => (await callE2d('status', '--data-dir', node.dataDir)).out),
   );
   expect(output.join('\n')).toMatch(/Backup: .*revision \d+/);
@@ -133,13 +133,13 @@ test('a new role triggers a snapshot immediately, and no write is missed', async
 
 test('no revision is left out when all nodes stop while none writes the change log', async () => {
   const { kept, cluster, first } = await startCluster(3);
-  const leader = await cluster.leader();
-  const others = cluster.nodes.filter((node) => node !== leader);
+  const backupWriter = await cluster.backupWriter();
+  const others = cluster.nodes.filter((node) => node !== backupWriter);
   const writer = cluster.writer(others);
   await writer.hasWritten(10);
   await waitForRevisions(kept, [first.revision + 1, first.revision + 10], cluster);
   // As in the middle of a rolling restart, the writer of the log is gone and has no successor yet.
-  await leader.killE2d();
+  await backupWriter.killE2d();
   await writer.hasWritten(15);
   await writer.stop();
   await Promise.all(others.map((node) => node.stop(90_000)));
@@ -148,11 +148,11 @@ test('no revision is left out when all nodes stop while none writes the change l
     [first.revision + 1, writer.acknowledged.at(-1)?.revision ?? 0],
     cluster,
   );
-  await leader.killBoth();
+  await backupWriter.killBoth();
   cluster.start();
   await cluster.isHealthy();
-  await leader.gateway.put('/after', 'the restart', 30_000);
-  const { revision } = await waitUntil(() => leader.gateway.status(), {
+  await backupWriter.gateway.put('/after', 'the restart', 30_000);
+  const { revision } = await waitUntil(() => backupWriter.gateway.status(), {
     what: 'etcd reports its revision',
     withinMs: 30_000,
   });
