@@ -77,6 +77,7 @@ describe('e2d inspect', () => {
       'backup_active_changeLog_idle',
       'backup_active_restoreTests_idle',
       'backup_active_snapshots_idle',
+      'backup_active_writer_inactive',
     ]);
   });
 

@@ -32,6 +32,7 @@ node                 ● active.running                  1h
 │                    ● restoreTests.idle               1h
 │                    ● changeLog.idle                  1h
 │                    ● aliveRecords.idle               1h
+│                    ● writer.inactive                 1h
 ├─ certificates      ● watching                        1h
 │    observers observeCertificates 1h
 ├─ rolling-restart   ● idle                            1h

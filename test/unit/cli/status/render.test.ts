@@ -161,7 +161,8 @@ Waiting: this node lost its disk, and no peer answers (rule S8)
     const line = (overrides: Partial<StatusReport>) =>
       /^Snapshots: .*$/m.exec(renderVerboseStatus({ ...degraded, snapshots, ...overrides }))?.[0];
     expect(line({})).toBe('Snapshots: taken by the leader');
-    expect(line({ writer: 'b' })).toBe('Snapshots: taken by b');
+    const named = snapshots && { ...snapshots, writer: 'b' };
+    expect(line({ snapshots: named })).toBe('Snapshots: taken by b');
     expect(line({ quorum: lost })).toBe('Snapshots: paused until quorum returns');
     expect(line({ quorum: { ...lost, witnesses: ['m2'] } })).toContain('by the leader');
   });

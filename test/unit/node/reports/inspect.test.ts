@@ -75,6 +75,8 @@ describe('the report', () => {
       'control-store.active.left': 3_606_980,
       'backup.active.aliveRecords': 3_606_980,
       'backup.active.aliveRecords.idle': 3_606_980,
+      'backup.active.writer': 3_606_980,
+      'backup.active.writer.inactive': 3_606_980,
       'backup.active.changeLog': 3_606_980,
       'backup.active.changeLog.idle': 3_606_980,
       'k8s-endpoints.active': 3_606_980,
