@@ -23,6 +23,8 @@ export const backupActors = {
       readonly endsAt?: number;
       /** True if the change log of the newest snapshot may be continued instead. */
       readonly mayContinue?: true;
+      /** True if a verified change log that has every write may take the snapshot's place. */
+      readonly mayUseLog?: true;
       /** True if this node will write the change log of the snapshot. */
       readonly startsLog?: true;
       /** A snapshot that needs a successor even if the cluster has not changed since. */

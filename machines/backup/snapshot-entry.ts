@@ -32,6 +32,11 @@ export type SnapshotEntry = {
       readonly end?: 'takenOver' | 'retired';
       /** S38: the dispute that it started is over. */
       readonly isSettled?: boolean;
+      /** S2: set if `record.members` is a later list than the one in its `e2d.json`. */
+      readonly membersUpdate?: {
+        readonly raftIndex: number;
+        readonly replaced: SnapshotRecord['members'];
+      };
     }
   /** Written by etcd-manager. Its lineage, revision and hash are not known in advance. */
   | { readonly kind: 'etcd-manager'; readonly etcdVersion: string }

@@ -67,7 +67,7 @@ export interface SnapshotOrigin {
   readonly settings?: SnapshotRecord['settings'];
   /** Absent for a snapshot of another tool. */
   readonly lineage?: string;
-  /** The raft index of the member from which the snapshot was taken. */
+  /** The raft index at which the cluster had these voters. The backup has every write up to it. */
   readonly raftIndex?: number;
   /** `e2d backup` took it, from a cluster that e2d does not manage. */
   readonly isExternal?: true;
@@ -85,9 +85,10 @@ export interface SnapshotOrigin {
 /**
  * The result of taking a snapshot. `skipped` means that the backup store already has one of this
  * revision. `continued` means that the change log of an existing one will be continued.
+ * `covered` means that such a change log has every write, so a membership change needs no snapshot.
  */
 export interface TakenSnapshot {
-  readonly kind: 'taken' | 'skipped' | 'continued';
+  readonly kind: 'taken' | 'skipped' | 'continued' | 'covered';
   readonly id: string;
   readonly revision: number;
   /** Absent in event logs of earlier versions. */
@@ -99,6 +100,8 @@ export interface TakenSnapshot {
   readonly electorate?: string;
   /** The same voters as a list. Absent in event logs before 0.5.0. */
   readonly voters?: readonly Member[];
+  /** When these voters were recorded, if that was after `atMs`. */
+  readonly votersAtMs?: number;
   readonly storedBytes: number;
   /** The size of its database. Absent in event logs of earlier versions. */
   readonly unpackedBytes?: number;

@@ -98,5 +98,9 @@ export function snapshotBeforeMemberChange(
   context: ClusterView<'pid'>,
 ): EffectInput<'takeSnapshot'> {
   const hasExtraTime = preChangeSnapshotTimeoutMs(context) > baseTimeoutMs;
-  return { ...snapshotBeforeChange(context), ...(hasExtraTime && { maxStallMs: baseTimeoutMs }) };
+  return {
+    ...snapshotBeforeChange(context),
+    ...(hasExtraTime && { maxStallMs: baseTimeoutMs }),
+    ...(context.settings.snapshots?.coversMemberChanges && { mayUseLog: true }),
+  };
 }

@@ -64,7 +64,10 @@ interface CurrentCluster extends LogPosition, Pick<SnapshotRecord, 'encryptionKe
  * S33: new machines find their lineage by its gossip label, so even an idle cluster needs a new
  * snapshot when the label changes.
  */
-function hasOtherLabel(record: SnapshotRecord, { gossipLabel }: CurrentCluster): boolean {
+function hasOtherLabel(
+  record: SnapshotRecord,
+  { gossipLabel }: Pick<CurrentCluster, 'gossipLabel'>,
+): boolean {
   return gossipLabel !== undefined && gossipLabel !== (record.gossipLabel ?? null);
 }
 
@@ -92,17 +95,27 @@ export function newestIfCurrent(
  * null.
  */
 export function newestToContinue(
-  { newest, isInDoubt, isContested }: StoredLineageState,
+  stored: StoredLineageState,
   now: CurrentCluster,
   { nowMs, withinMs }: { readonly nowMs: number; readonly withinMs: number },
 ): SnapshotRecord | null {
-  if (newest === null || isInDoubt || defectOf(newest) !== null) return null;
+  const { newest } = stored;
+  if (newest === null || !isContinuable(stored, now)) return null;
   const { record } = newest;
-  if (record.encryptionKeyId !== now.encryptionKeyId || isBehind(now, record)) return null;
-  if (isContested || hasOtherLabel(record, now)) return null;
   // A snapshot that is dated in the future was taken with a wrong clock.
   if (Math.abs(nowMs - takenAtMs(newest)) >= withinMs) return null;
   return votersKeyOf(record.members) === votersKeyOf(now.members) ? record : null;
+}
+
+/** Like `newestToContinue`, whatever the snapshot's age and members. */
+export function isContinuable(
+  { newest, isInDoubt, isContested }: StoredLineageState,
+  now: Omit<CurrentCluster, 'members'>,
+): boolean {
+  if (newest === null || isInDoubt || defectOf(newest) !== null) return false;
+  const { record } = newest;
+  if (record.encryptionKeyId !== now.encryptionKeyId || isBehind(now, record)) return false;
+  return !isContested && !hasOtherLabel(record, now);
 }
 
 /**

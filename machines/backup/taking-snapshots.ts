@@ -60,13 +60,21 @@ const idleLimitMs = 3_600_000;
  */
 export function votersHaveChanged(context: BackupContext): boolean {
   const { observation, observedAtMs, backup } = context;
-  const { electorate, voters = [], atMs } = backup.last ?? {};
+  const { electorate, voters = [], votersAtMs, atMs: takenAtMs } = backup.last ?? {};
+  const atMs = votersAtMs ?? takenAtMs;
   if (electorate === undefined || atMs === undefined || observation === null) return false;
   const { members } = observation;
   const beingReplaced = voters.filter(({ peerUrls }) =>
     members.some((member) => member.learner && peerUrls.some((url) => isListedAt(member, url))),
   );
   return (observedAtMs ?? 0) > atMs && electorate !== votersKeyOf([...members, ...beingReplaced]);
+}
+
+/** Tells whether the voters are the only reason for a snapshot, so that a record of them will do. */
+function onlyVotersHaveChanged(context: BackupContext): boolean {
+  if (!context.settings.snapshots?.coversMemberChanges || !votersHaveChanged(context)) return false;
+  const hasLog = changeLogIsSufficient(context) || changeLogIsStarting(context);
+  return hasLog && replacementReason(context) === null;
 }
 
 const prunePauseMs = 3_600_000;
@@ -145,6 +153,7 @@ export function nextSnapshotRequest(context: BackupContext): EffectInput<'takeSn
   return {
     ...snapshotRequest(context),
     ...(mayContinue && { mayContinue }),
+    ...(onlyVotersHaveChanged(context) && { mayUseLog: true }),
     ...(changeLogIsEnabled(context) && { startsLog: true }),
     ...(restoreTimeNeedsSnapshot(context) &&
       because('S6', 'the estimated restore time is above --restore-time-target')),
@@ -170,10 +179,20 @@ export function withSnapshotFacts(
 }
 
 export function recordSnapshot(context: BackupContext, last: TakenSnapshot): BackupUpdate {
+  if (last.kind === 'covered') return recordCover(context, last);
   const { replacements: _, ...backup } = context.backup;
   const count =
     replacementReason(context) === null ? {} : { replacements: recentReplacements(context) + 1 };
   return { backup: { ...backup, ...count, last, failures: 0, fault: null } };
+}
+
+/** No snapshot was taken, so the latest one keeps its age and its change log. */
+function recordCover(context: BackupContext, covered: TakenSnapshot): BackupUpdate {
+  const { last } = context.backup;
+  const { id, electorate, voters = [], atMs: votersAtMs } = covered;
+  const isOwnLog = last?.id === id && electorate !== undefined;
+  const update = isOwnLog && { last: { ...last, electorate, voters, votersAtMs } };
+  return withSnapshotFacts(context, { ...update, failures: 0, fault: null });
 }
 
 export function recordSnapshotError(context: BackupContext, error: ErrorInfo): BackupUpdate {

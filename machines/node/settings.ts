@@ -85,6 +85,8 @@ export interface SnapshotSettings {
   readonly awaitsChangeLog?: true;
   /** The backup does not follow the leader. Absent in older event logs. */
   readonly keepsWriter?: true;
+  /** The change log can cover a membership change. Absent in older event logs. */
+  readonly coversMemberChanges?: true;
   /** A replay starts no etcd, which the restore time reflects. Absent in older event logs. */
   readonly buildsDatabase?: true;
   /** The interval between full snapshots during continuous backup. */

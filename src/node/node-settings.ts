@@ -67,6 +67,7 @@ export function snapshotSettingsOf(snapshots: SnapshotConfig): SnapshotSettings 
       backupDelayMs: snapshots.backupDelayMs,
       awaitsChangeLog: true,
       keepsWriter: true,
+      coversMemberChanges: true,
       buildsDatabase: true,
       ...withoutNulls(chartFields('continuous', snapshots)),
     }),

@@ -27,6 +27,7 @@ import { orderGuards } from './order-guards.ts';
 import { peerGuards } from './peer-guards.ts';
 import { planGuards } from './plan-guards.ts';
 import { readinessGuards } from './readiness-guards.ts';
+import { replacementGuards } from './replacement-guards.ts';
 import { restartGuards } from './restart-guards.ts';
 import { restoreFromGuards } from './restore-from-guards.ts';
 import { restoreGuards } from './restore-guards.ts';
@@ -57,6 +58,7 @@ export const guards: readonly Guard[] = [
   ...compactionGuards,
   ...membershipGuards,
   ...memoryGuards,
+  ...replacementGuards,
   ...keyDigestGuards,
   ...nodeGuards,
   ...etcdGuards,

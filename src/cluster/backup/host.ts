@@ -83,6 +83,7 @@ export interface SnapshotRequest
     | 'requiredSize'
     | 'machines'
     | 'mayContinue'
+    | 'mayUseLog'
     | 'startsLog'
     | 'replaces'
     | 'maxStallMs'

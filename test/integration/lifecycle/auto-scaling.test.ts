@@ -93,7 +93,7 @@ async function terminateFirst(stack: TestStack, [old, pooled, stays]: Three): Pr
   return [stays, fresh, pooled];
 }
 
-/** Each change of members causes a snapshot, and a new writer prunes after its first one. */
+/** Replacing most members causes a snapshot, and a node prunes when it takes over the backup. */
 function hasPruned({ s3 }: TestStack): boolean {
   return s3.requests.some(
     ({ operation, key, status }) =>
@@ -139,6 +139,11 @@ test('a cluster lives its whole life with the role of the template', async () =>
   const late = writeTo(second, '/late/');
   const third = await terminateFirst(stack, second);
   await late.hasWritten(3);
+  for (const { node } of third) {
+    await node.killE2d();
+    node.start();
+  }
+  await stack.areMembers(...third);
   await stack.until('a snapshot is pruned', () => hasPruned(stack));
   await scaleToZero(stack, third);
   await late.stop();

@@ -40,6 +40,7 @@ const continuous = {
   backupDelayMs: 5_000,
   awaitsChangeLog: true,
   keepsWriter: true,
+  coversMemberChanges: true,
   buildsDatabase: true,
   fullIntervalMs: 86_400_000,
 };

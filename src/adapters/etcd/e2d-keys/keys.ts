@@ -14,6 +14,8 @@ export const changeKey = '/_e2d/membership/change';
 export const refusalKey = '/_e2d/membership/refusal';
 /** Written after a leaving member has transferred leadership, so that every node notices it. */
 export const handOverKey = '/_e2d/membership/handover';
+/** A write to this key makes the backup's writer upload its changes at once. */
+export const flushKey = '/_e2d/flush';
 /** An operator's request that e2d changes nothing in the cluster. It expires with its lease. */
 export const pauseKey = '/_e2d/pause';
 /** The prefix for the result of each member's latest defragmentation. */

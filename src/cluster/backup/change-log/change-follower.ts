@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events';
 import type { ChainPoint, StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
 import { CompactedError, EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import type { WatchedEvent, WatchResponse } from '../../../adapters/etcd/client/watch-messages.ts';
+import { flushKey } from '../../../adapters/etcd/e2d-keys/keys.ts';
 import type { Clock } from '../../../base/clock/clock.ts';
 import { anySignal } from '../../../base/clock/deadline.ts';
 import { pause } from '../../../base/clock/pause.ts';
@@ -23,6 +24,7 @@ const maxSegmentBytes = 8 * 1024 * 1024;
 const comparisonGraceMs = 1_000;
 /** A segment that is overdue by this long gets no revisions that may lack deletions. */
 const overdueMs = 30_000;
+const flushKeyBytes = Buffer.from(flushKey);
 
 export interface FollowerDeps {
   readonly endpoint: LogSource;
@@ -248,6 +250,7 @@ export class ChangeFollower {
       this.#isPartial = true;
       this.#open ??= await this.#openSegment(signal, abort);
       await this.#write(this.#open, { revision, events }, signal);
+      this.#isCloseDue ||= events.some(isFlushRequest);
     }
     this.#isPartial = response.isPartial;
     this.#newestHeaderRevision = Math.max(this.#newestHeaderRevision, response.revision);
@@ -367,6 +370,10 @@ export class ChangeFollower {
 interface Changes {
   readonly revision: number;
   readonly events: readonly StoredEvent[];
+}
+
+function isFlushRequest({ key }: StoredEvent): boolean {
+  return key.length === flushKeyBytes.length && flushKeyBytes.equals(key);
 }
 
 function byRevision(events: readonly WatchedEvent[]): readonly Changes[] {

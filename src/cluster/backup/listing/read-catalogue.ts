@@ -10,6 +10,7 @@ import {
   recordedRollbacks,
 } from '../../../../machines/backup/graph/rollback-records.ts';
 import { parseRetiredKeyName, type RetiredKey } from '../../../../machines/backup/key-change.ts';
+import { type MemberRecord, withLaterMembers } from '../../../../machines/backup/later-members.ts';
 import { forkMarkerPrefix } from '../../../../machines/backup/possible-forks.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../../../../machines/backup/snapshot-entry.ts';
 import {
@@ -55,6 +56,12 @@ import {
   type UploadMarker,
   uploadMarkerSchema,
 } from './layout.ts';
+import {
+  isMembersFile,
+  type StoredMembers,
+  storedMembersSchema,
+  trustedMemberRecord,
+} from './member-records.ts';
 import { ObjectReader, type ReadResult } from './object-reader.ts';
 import { listedShutdown } from './shutdown-log.ts';
 import { trustedMarkers } from './signed-markers.ts';
@@ -143,6 +150,7 @@ interface DirectoryResult {
   readonly entry: SnapshotEntry | null;
   readonly problems: readonly string[];
   readonly unknown?: UnknownSnapshot;
+  readonly laterMembers?: MemberRecord;
 }
 
 type ReadFailure = Extract<ReadResult<unknown>, { ok: false }>;
@@ -157,6 +165,7 @@ export class Catalogue {
   lastListing: Listing | undefined;
   readonly #records: ObjectReader<SnapshotRecord>;
   readonly #restoreTests: ObjectReader<RestoreTestRecord>;
+  readonly #memberLists: ObjectReader<StoredMembers>;
   readonly #metas: ObjectReader<BackupMeta>;
   readonly #uploadMarkers: ObjectReader<UploadMarker>;
   readonly #storeMarkers: ObjectReader<StoreMarker>;
@@ -185,6 +194,7 @@ export class Catalogue {
     this.#cachedListing = new CachedObjectListing(store.objects);
     this.#records = new ObjectReader(store.objects, snapshotRecordSchema);
     this.#restoreTests = new ObjectReader(store.objects, restoreTestSchema);
+    this.#memberLists = new ObjectReader(store.objects, storedMembersSchema);
     this.#metas = new ObjectReader(store.objects, backupMetaSchema);
     this.#uploadMarkers = new ObjectReader(store.objects, uploadMarkerSchema);
     this.#storeMarkers = new ObjectReader(store.objects, storeMarkerSchema);
@@ -227,8 +237,11 @@ export class Catalogue {
     const verdicts = markers.flatMap((name) => parseMemberVerdictKey(name) ?? []);
     const forkMarkers = objects.flatMap(({ key }) => (key.startsWith(forkMarkerPrefix) ? key : []));
     const testMarkers = objects.flatMap(({ key }) => parseTestMarkerKey(key) ?? []);
-    const ordered = withAliveRecords(sortSnapshots(entries), alive, (lineage) =>
-      listedShutdown(objects, lineage),
+    const laterMembers = readings.flatMap((reading) => reading.laterMembers ?? []);
+    const ordered = withAliveRecords(
+      withLaterMembers(sortSnapshots(entries), laterMembers),
+      alive,
+      (lineage) => listedShutdown(objects, lineage),
     );
     const rollbacks = recordedRollbacks(objects, ordered, alive);
     const inaccessible = objects.flatMap(inaccessibleSnapshot);
@@ -364,7 +377,29 @@ export class Catalogue {
     const { proof, problems } = await this.#latestRestoreTest(directory, bounds);
     // The record is written after the data, so missing data must have existed once.
     const stored = { id, takenAt, storedBytes: data?.sizeBytes ?? 0 };
-    return { entry: { ...stored, kind: 'e2d', record: reading.value, proof }, problems };
+    const later = await this.#latestMembers(directory, reading.value, bounds);
+    const entry = { ...stored, kind: 'e2d', record: reading.value, proof } as const;
+    return { entry, ...later, problems: [...problems, ...later.problems] };
+  }
+
+  /** S1: while a member list cannot be read, the snapshot counts as unknown. */
+  async #latestMembers(
+    directory: Directory,
+    base: SnapshotRecord,
+    bounds: Bounds,
+  ): Promise<Partial<DirectoryResult> & Pick<DirectoryResult, 'problems'>> {
+    const problems: string[] = [];
+    const lists = [...directory.files].filter(([name]) => isMembersFile(name));
+    for (const [file, object] of lists.sort(([a], [b]) => (a < b ? 1 : -1))) {
+      const reading = await this.#memberLists.read(object, bounds);
+      if (!reading.ok && !reading.isBroken)
+        return this.#unknownSnapshot(directory, { file, reading, bounds });
+      const laterMembers = reading.ok && trustedMemberRecord(reading.value, base, this.#signers);
+      if (laterMembers) return { laterMembers, problems };
+      const problem = reading.ok ? 'is not signed with a configured key' : reading.problem;
+      problems.push(`Ignoring a member list of snapshot ${base.id}: ${file} ${problem}.`);
+    }
+    return { problems };
   }
 
   async #latestRestoreTest(
@@ -408,7 +443,7 @@ export class Catalogue {
     const problem = `Ignoring snapshot ${id}: its ${file} ${reading.problem}.`;
     const lineage = uploadMarker?.ok === true ? uploadMarker.value.lineage : null;
     const { isBroken } = reading;
-    const isOwn = file === RECORD_FILE;
+    const isOwn = file !== META_FILE;
     return { entry: null, problems: [problem], unknown: { id, isOwn, lineage, isBroken, problem } };
   }
 
@@ -417,6 +452,7 @@ export class Catalogue {
     const readers = [
       this.#records,
       this.#restoreTests,
+      this.#memberLists,
       this.#metas,
       this.#uploadMarkers,
       this.#storeMarkers,

@@ -1,4 +1,5 @@
 import type { Candidates, SkippedSnapshot } from '../../../../machines/backup/candidates.ts';
+import { membersIndexOf } from '../../../../machines/backup/later-members.ts';
 import { candidatesOf } from '../../../../machines/backup/planner/latest.ts';
 import { ambiguous } from '../../../../machines/backup/planner/refusals.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../../../../machines/backup/snapshot-entry.ts';
@@ -144,7 +145,8 @@ export function refuseUnconfirmed({
 
 export function originOf(entry: SnapshotEntry): Pick<StoreReading, 'origin'> {
   if (entry.kind !== 'e2d') return {};
-  const { requiredSize, lineage, raftIndex, members, external } = entry.record;
+  const { requiredSize, lineage, members, external } = entry.record;
+  const raftIndex = membersIndexOf(entry);
   const voters = members.filter(({ learner }) => !learner);
   return {
     origin: { requiredSize, lineage, raftIndex, voters, ...(external && { isExternal: true }) },

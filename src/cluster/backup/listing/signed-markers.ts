@@ -34,7 +34,11 @@ export function trustedMarkers(
 }
 
 function signed(name: string, key: SnapshotKey): string {
+  return `${name}.hmac-${signatureOf(name, key)}`;
+}
+
+export function signatureOf(text: string, key: SnapshotKey): string {
   // The backup key itself authenticates content, so signatures use a derived one.
   const derived = createHmac('sha256', key.bytes).update('e2d markers').digest();
-  return `${name}.hmac-${createHmac('sha256', derived).update(name).digest('hex').slice(0, 32)}`;
+  return createHmac('sha256', derived).update(text).digest('hex').slice(0, 32);
 }

@@ -9,7 +9,7 @@ const count = z.int().nonnegative();
 const content = z.object({ sizeBytes: count, sha256: digest });
 const lineageEnd = z.object({ lineage: z.string(), snapshotId: z.string(), revision: count });
 
-const memberSchema = z.object({
+export const memberSchema = z.object({
   id: z.string(),
   name: z.string(),
   peerUrls: z.array(z.string()),

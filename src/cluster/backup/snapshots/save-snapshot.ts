@@ -258,12 +258,7 @@ function recordOf(
     ...(describe.external && { external: describe.external }),
     ...position,
     ordinal: ordinalAfter(past, position),
-    members: members.map((member) => ({
-      ...member,
-      peerUrls: [...member.peerUrls],
-      clientUrls: [...member.clientUrls],
-      ...machineOf(member, describe, past),
-    })),
+    members: withMachines(members, describe, past),
     requiredSize: describe.requiredSize,
     ...(describe.usersMark === undefined ? {} : { usersMark: describe.usersMark }),
     ...(describe.settings && { settings: describe.settings }),
@@ -281,13 +276,21 @@ function recordOf(
   };
 }
 
+export function withMachines(
+  members: readonly Member[],
+  describe: Pick<SnapshotDescription, 'machines'>,
+  past: StoredLineageState,
+): SnapshotRecord['members'] {
+  return members.map((member) => ({ ...member, ...machineOf(member, describe, past) }));
+}
+
 /**
  * Gossip forgets a dead member's machine long before the member is removed, so fall back to the
  * previous snapshot.
  */
 function machineOf(
   { id, peerUrls }: Member,
-  { machines }: SnapshotDescription,
+  { machines }: Pick<SnapshotDescription, 'machines'>,
   { newest }: StoredLineageState,
 ) {
   // If no node reports a machine, all members may have moved to other machines.

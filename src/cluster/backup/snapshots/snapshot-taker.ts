@@ -10,7 +10,7 @@ import { loadingMs } from '../../../../machines/database-time.ts';
 import { votersKeyOf, votersOf } from '../../../../machines/quorum.ts';
 import { untilAborted } from '../../../adapters/object-stores/retry.ts';
 import type { Clock, Timers } from '../../../base/clock/clock.ts';
-import { linkedTo } from '../../../base/clock/deadline.ts';
+import { deadline, linkedTo } from '../../../base/clock/deadline.ts';
 import type { SnapshotConfig } from '../../../base/config/node-config.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import type { BackupHost } from '../backup-host.ts';
@@ -23,15 +23,19 @@ import type { Arbiter } from '../disputes/arbiter.ts';
 import { refuseDroppedEncryption } from '../encryption-guard.ts';
 import type { SnapshotRequest } from '../host.ts';
 import { PreSnapshotLister } from '../listing/pre-snapshot-lister.ts';
+import type { Listing } from '../listing/read-catalogue.ts';
 import type { StoreMemory } from '../listing/store-memory.ts';
 import type { OpenSnapshots } from '../open-snapshots.ts';
 import type { SnapshotProgress } from '../reports/snapshot-progress.ts';
+import { coverWithLog } from './cover-with-log.ts';
 import type { OnProgress } from './snapshot-source.ts';
 import { isPostponed } from './stall-guard.ts';
 import { type TakeRequest, takeAndUploadSnapshot } from './take-and-upload-snapshot.ts';
 
 /** Retention may keep this many snapshots beyond the configured count, for other reasons. */
 const extraSnapshots = 10;
+/** Enough for another node to take over the backup. It also gets the time to read the database. */
+const flushTimeoutMs = 5_000;
 
 interface TakerDeps extends Pick<TakeRequest, 'environment'>, Pick<BackupHost, 'warnOfSecrets'> {
   readonly config: SnapshotConfig;
@@ -93,7 +97,7 @@ export class SnapshotTaker {
       throw error;
     });
     if (taken.kind === 'taken') this.#wasPostponed = false;
-    if (request.trigger === 'before-change') this.secured = taken;
+    if (request.trigger === 'before-change' && taken.kind !== 'covered') this.secured = taken;
     return taken;
   }
 
@@ -111,6 +115,8 @@ export class SnapshotTaker {
     const lineageState = reusable(storedLineageState(listing, request.lineage), this.#deps.config);
     const bounds = { signal, isPatient: true };
     const { raftAppliedIndex: raftIndex, ...status } = await request.endpoint.status(bounds);
+    const covered = await this.#cover(request, { listing, bytes: status.dbSizeBytes }, signal);
+    if (covered !== null) return covered;
     const { members } = await request.endpoint.memberList(bounds);
     const encryptionKeyId = snapshots.encryptionKey?.id ?? null;
     const { gossipLabel } = request;
@@ -167,6 +173,33 @@ export class SnapshotTaker {
     const tooMany =
       lineageSnapshots.length - this.lockedCount >= limit ? { isOneTooMany: true as const } : {};
     return { kind: 'taken', ...this.#summaryOf(record), ...tooMany };
+  }
+
+  /** Returns null if the change log cannot take the snapshot's place. */
+  async #cover(
+    request: WatchedRequest,
+    { listing, bytes }: { readonly listing: Listing; readonly bytes: number },
+    parent: AbortSignal,
+  ): Promise<TakenSnapshot | null> {
+    if (!request.mayUseLog) return null;
+    const { clock, changes, environment, open } = this.#deps;
+    request.onProgress?.({ phase: 'checking', doneBytes: bytes, totalBytes: bytes });
+    const signal = deadline(flushTimeoutMs + loadingMs(bytes), parent, clock);
+    const cover = {
+      ...request,
+      listing,
+      followedId: changes.followedId,
+      clock,
+      environment,
+      signal,
+    };
+    // The snapshot makes up for a failure, or reports its cause.
+    const record = await coverWithLog(await open(), cover).catch(() => null);
+    parent.throwIfAborted();
+    if (record === null) return null;
+    const { electorate, voters, ...summary } = this.#summaryOf(record);
+    const isAfterChange = request.trigger !== 'before-change';
+    return { kind: 'covered', ...summary, ...(isAfterChange && { electorate, voters }) };
   }
 
   #summaryOf({ id, revision, raftIndex, members, stored, content }: SnapshotRecord) {

@@ -120,7 +120,8 @@ function downgrade(request: DowngradeRequest): RequestHandler<undefined> {
 function roles() {
   return {
     roles: () => Promise.reject(unsupported('roles')),
-    usersMark: () => Promise.reject(unsupported('usersMark')),
+    // Users are not simulated, so they never change.
+    usersMark: () => Promise.resolve('1'),
     addRole: () => Promise.reject(unsupported('addRole')),
     deleteRole: () => Promise.reject(unsupported('deleteRole')),
   } satisfies Partial<EtcdEndpoint>;

@@ -9,6 +9,7 @@ import { clientPairs, putKey } from '../../../support/keyspace.ts';
 import { fileTestStore } from '../../../support/shelf.ts';
 import { presumeLost } from '../../../support/snapshot-library.ts';
 import type { TestNode } from '../../../support/test-node.ts';
+import { runsEtcd34 } from '../../../support/tested-etcd.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 
 const [correct, wrong] = ['1000 euros', '9000 euros'];
@@ -69,7 +70,7 @@ async function valuesIn(file: string): Promise<string[]> {
 const keysOn = async (node: TestNode) => Object.fromEntries(await clientPairs(node.endpoint));
 
 test('S38: one damaged member of three never spoils the backup', async () => {
-  const { cluster, written, write, reportWith, loseAllDisks } = await backedUpCluster(3);
+  const { cluster, shelf, written, write, reportWith, loseAllDisks } = await backedUpCluster(3);
   const expectNamed = async ({ name }: TestNode) => {
     for (const node of cluster.nodes) {
       const report = await reportWith(node, (health) => health.damagedMembers?.join() === name);
@@ -116,6 +117,11 @@ test('S38: one damaged member of three never spoils the backup', async () => {
   await cluster.isHealthy();
   await reportWith(leader, (health) => !health.damagedMembers);
   expect((await write('after the replacement')).warnings.join()).not.toMatch(/rolled back|S38/);
+
+  // The change log takes the place of both snapshots, which etcd 3.4 still needs.
+  const isMemberList = (key: string) => key.includes('/e2d.members-');
+  const hasMemberList = async () => [...(await shelf.objects()).keys()].some(isMemberList);
+  await expect.poll(hasMemberList, { timeout: 30_000 }).toBe(!runsEtcd34);
 
   // A damaged member becomes the leader, and takes over the backup when its writer restarts.
   const writer = await cluster.backupWriter();

@@ -5,6 +5,7 @@ import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts
 import { snapshotIsDue } from '../../../../machines/backup/taking-snapshots.ts';
 import type { Peer } from '../../../../machines/facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
+import { votersKeyOf } from '../../../../machines/quorum.ts';
 import { changesWarning } from '../../../../src/cluster/backup/reports/snapshot-status.ts';
 import { clusterEventReporter } from '../../../../src/node/reports/cluster-events.ts';
 import { member, peer, settings, status, statuses } from '../../../support/builders.ts';
@@ -238,6 +239,40 @@ describe('continuous backup', () => {
     expect(run.input('takeSnapshot').mayContinue).toBe(true);
     run.done('takeSnapshot', { ...taken, kind: 'continued', id: 's2' });
     expect(run.input('followChanges')).toEqual({ snapshotId: 's2' });
+  });
+});
+
+describe('S2: new voters', () => {
+  const seen = (...names: string[]) => ({
+    members: names.map((name) => member(name)),
+    statuses: statuses(...names),
+  });
+  const [before, after] = [seen('a', 'b'), seen('a', 'c')];
+
+  function withNewVoter(more: Partial<FollowedChanges> = {}, own = { coversMemberChanges: true }) {
+    const run = settledVoter(settings('a', { snapshots: { ...snapshots, ...(own as object) } }));
+    const electorate = votersKeyOf(before.members);
+    run.elapse('snapshotPause').done('takeSnapshot', { ...taken, electorate });
+    return reportChanges(run.done('thinStore', pruned), more).send(observed(5, after));
+  }
+
+  test('are recorded without a snapshot, and the change log continues', () => {
+    const run = withNewVoter();
+    expect(run.input('takeSnapshot').mayUseLog).toBe(true);
+    const electorate = votersKeyOf(seen('a', 'c', 'd').members);
+    run.done('takeSnapshot', { ...taken, kind: 'covered', electorate, atMs: 9 });
+    expect(run.running, 'the observation is older than the record').not.toContain('takeSnapshot');
+    expect(run.context.backup.last).toMatchObject({ kind: 'taken', atMs: 0, electorate });
+    expect(run.context.changes?.followed).toBeDefined();
+    expect(run.send(observed(10, after)).running).toContain('takeSnapshot');
+  });
+
+  test.each([
+    ['the change log is stuck', () => withNewVoter({ isStuck: true })],
+    ['users have changed', () => withNewVoter({ usersChanged: true })],
+    ['the event log is older', () => withNewVoter({}, {} as never)],
+  ])('get a snapshot if %s', (_, start) => {
+    expect(start().input('takeSnapshot').mayUseLog).toBeUndefined();
   });
 });
 
