@@ -5,7 +5,42 @@ const inComparison = (test: string) => ({
   test,
 });
 
+const inTrust = (test: string) => ({
+  file: 'test/unit/cluster/local-member/trusted-data.test.ts',
+  test,
+});
+
 export const hashingGuards: readonly Guard[] = [
+  {
+    id: 'S38-trusts-only-closed-data',
+    rule: 'S38',
+    guard: 'the initial corruption check is skipped only if etcd finished its shutdown',
+    prevents: 'A member that was killed serves its data without a comparison.',
+    file: 'src/adapters/etcd/process/running-etcd.ts',
+    find: ' && closedItsData(tail)',
+    without: '',
+    caughtBy: inTrust('data is not trusted if'),
+  },
+  {
+    id: 'S38-trusts-only-undisputed-data',
+    rule: 'S38',
+    guard: 'the initial corruption check is skipped only if the data was not in doubt',
+    prevents: 'An orderly restart ends the comparison of a member whose data differs.',
+    file: 'src/cluster/local-member/effects.ts',
+    find: 'isTrusted: isDataTrusted(resources)',
+    without: 'isTrusted: true',
+    caughtBy: inTrust('data is not trusted if'),
+  },
+  {
+    id: 'S38-trusts-only-unchanged-files',
+    rule: 'S38',
+    guard: 'the initial corruption check is skipped only if the files are unchanged',
+    prevents: 'A database that was replaced or edited is served without a comparison.',
+    file: 'src/adapters/etcd/data-dir/trusted-data.ts',
+    find: 'record.fingerprint === (await dataFingerprint(dataDir))',
+    without: 'true',
+    caughtBy: inTrust('after a change of its files'),
+  },
   {
     id: 'S36-one-member-at-a-time',
     rule: 'S36',

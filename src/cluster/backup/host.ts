@@ -37,6 +37,8 @@ export interface SnapshotManager {
   missingSnapshotId(): string | null;
   /** S38: returns those that the latest listing shows as damaged, or none during a dispute. */
   damagedAmong(members: readonly Member[], cluster: ClusterAffiliation): readonly Member[];
+  /** S38: tells whether the latest listing shows a dispute, or one of these as damaged. */
+  isContradicted(members: readonly Member[], cluster: ClusterAffiliation): boolean;
   /** S35: records a requested restore before it serves. A failure is only logged (S19). */
   recordRollback(plan: BootstrapPlan, signal: AbortSignal): Promise<void>;
   /** S33: returns the alive records to write, according to the latest read of the backup store. */

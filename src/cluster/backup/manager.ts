@@ -258,6 +258,12 @@ export class StoreManager implements SnapshotManager {
     return openDispute(listing?.entries ?? [], cluster.lineage ?? '') ? [] : damaged;
   }
 
+  isContradicted(members: readonly Member[], cluster: ClusterAffiliation): boolean {
+    const entries = this.#opened?.catalogue.lastListing?.entries ?? [];
+    const isDisputed = openDispute(entries, cluster.lineage ?? '') !== undefined;
+    return isDisputed || this.damagedAmong(members, cluster).length > 0;
+  }
+
   aliveRecordsDue(): DueAliveRecords | null {
     return this.#watch.sharing.due;
   }

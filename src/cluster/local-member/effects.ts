@@ -24,11 +24,19 @@ export function memberEffects(resources: MemberResources) {
       }
       // A launch or an adoption may still be running, and its etcd must be stopped too.
       await resources.underWay?.catch(() => null);
-      await (resources.etcd ?? (await leftRunning(resources)))?.stop({ graceMs });
+      const etcd = resources.etcd ?? (await leftRunning(resources));
+      await etcd?.stop({ graceMs, isTrusted: isDataTrusted(resources) });
       return null;
     },
     endHungEtcd: (request, signal) => endHungEtcd(resources, request, signal),
   } satisfies Partial<Effects>;
+}
+
+/** S38: an orderly exit says nothing about data that was in doubt before it. */
+function isDataTrusted(resources: MemberResources): boolean {
+  const { host, voters, belonging, hasYetToCompare, hasCorruptAlarm } = resources;
+  if (hasYetToCompare !== false || hasCorruptAlarm !== false) return false;
+  return !host.snapshots?.isContradicted(voters, belonging);
 }
 
 /** Finds the etcd that a previous e2d left running, if this node stops before adopting it. */

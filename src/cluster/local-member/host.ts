@@ -5,7 +5,7 @@ import type { LaunchStep } from '../../../machines/preflight/versions.ts';
 import type { EtcdProcess, ProcessActivity } from '../../adapters/etcd/process/etcd-process.ts';
 import type { RunningEtcd } from '../../adapters/etcd/process/running-etcd.ts';
 import type { StartedFlags } from '../../adapters/etcd/process/started-flags.ts';
-import type { RunsHost } from '../backup/host.ts';
+import type { RunsHost, SnapshotManager } from '../backup/host.ts';
 import type { DiskHost } from '../disk/host.ts';
 import type { JoinHost } from '../membership/host.ts';
 import type { NodeResources } from '../shared/resources.ts';
@@ -46,6 +46,11 @@ interface ReleaseSource {
   publishedChecksum(version: string, signal: AbortSignal): Promise<PublishedChecksum>;
 }
 
+export interface HostLaunch extends EtcdLaunch {
+  /** S38: the data must be compared with the other members', even after an orderly exit. */
+  readonly isInDoubt?: true;
+}
+
 /** The node's etcd binaries and processes, on a real or a simulated machine. */
 export interface EtcdHost extends JoinHost, RunsHost {
   /**
@@ -72,7 +77,7 @@ export interface EtcdHost extends JoinHost, RunsHost {
   /**
    * First checks that the etcd binary is still the one that was found, and searches again if not.
    */
-  launchEtcd(launch: EtcdLaunch, name: string, signal: AbortSignal): Promise<EtcdProcess>;
+  launchEtcd(launch: HostLaunch, name: string, signal: AbortSignal): Promise<EtcdProcess>;
   /** Checks an unresponsive etcd process for signs of life. */
   processActivity(pid: number): Promise<ProcessActivity>;
   /** Returns the database whose lock etcd waits for. Absent on a host without real processes. */
@@ -97,4 +102,8 @@ export interface Legacy {
   } | null>;
 }
 
-export type MemberResources = NodeResources<EtcdHost & DiskHost>;
+interface KnowsContradictions {
+  readonly snapshots: Pick<SnapshotManager, 'isContradicted'> | null;
+}
+
+export type MemberResources = NodeResources<EtcdHost & DiskHost & KnowsContradictions>;

@@ -42,8 +42,11 @@ export async function launchOwnEtcd(
     premise === 'data' &&
     (isRestoredWithPeers || isDisputed || !(await arePeersServing(resources, hostCheck)));
   const launch = resources.hasYetToCompare ? { ...spec, isRestored: true as const } : spec;
-  resources.host.runs?.begin();
-  const etcd = await resources.host.launchEtcd(launch, name, signal);
+  const { host, voters, belonging } = resources;
+  const isInDoubt = isDisputed || host.snapshots?.isContradicted(voters, belonging);
+  host.runs?.begin();
+  const etcd = await host.launchEtcd({ ...launch, ...(isInDoubt && { isInDoubt }) }, name, signal);
+  if (etcd.isTrusted) resources.hasYetToCompare = false;
   resources.etcd = etcd;
   return { pid: etcd.pid };
 }

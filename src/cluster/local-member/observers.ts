@@ -63,6 +63,9 @@ function observeEtcd(resources: Resources): Observable<NodeEvent> {
   return merge(probes$, watching$, watchFiles$(resources, probes$)).pipe(
     // Any node may defragment this member, and the write that records it causes a probe here.
     tap(() => resources.host.disk?.syncDatabase?.()),
+    tap(({ probe }) => {
+      if ('memberId' in probe.status) resources.hasCorruptAlarm = probe.alarms.includes('corrupt');
+    }),
     map(({ atMs, probe }) => ({ atMs, probe: withDatabaseSize(probe, resources.host) })),
     finalize(() => stopped.abort()),
     map(({ atMs, probe }) => ({

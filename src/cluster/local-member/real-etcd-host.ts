@@ -6,12 +6,14 @@ import { storedChecksum } from '../../adapters/etcd/binaries/expected-checksum.t
 import { builtInChecksum, releaseArchOf } from '../../adapters/etcd/binaries/releases.ts';
 import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
 import { localDialOverrides } from '../../adapters/etcd/client/local-dial-overrides.ts';
+import { consumeTrustedData } from '../../adapters/etcd/data-dir/trusted-data.ts';
 import { readLastV2Entry, readSnapshotIndex } from '../../adapters/etcd/data-dir/v2-content.ts';
 import { readClusterRecord } from '../../adapters/etcd/e2d-keys/cluster-record.ts';
 import {
   overriddenOptionWarnings,
   withClusterSettings,
 } from '../../adapters/etcd/flags/cluster-settings.ts';
+import { runsCompactionCheck } from '../../adapters/etcd/flags/compaction-check.ts';
 import { configuredFlags } from '../../adapters/etcd/flags/configured-flags.ts';
 import { etcdEnvironment } from '../../adapters/etcd/flags/etcd-environment.ts';
 import { adoptEtcd } from '../../adapters/etcd/process/adopt.ts';
@@ -20,6 +22,7 @@ import type { EtcdProcess } from '../../adapters/etcd/process/etcd-process.ts';
 import { type EtcdCommand, launchEtcd } from '../../adapters/etcd/process/launch.ts';
 import { conditionOf, respondsTo } from '../../adapters/etcd/process/process-condition.ts';
 import type { RunningEtcd } from '../../adapters/etcd/process/running-etcd.ts';
+import { startedFlags } from '../../adapters/etcd/process/started-flags.ts';
 import { missingAddressFinder, withoutLostAddresses } from '../../base/config/missing-address.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
@@ -31,8 +34,8 @@ import type { WalPlacement } from '../disk/wal-placement.ts';
 import { isFounding, readInitialPassword } from '../users/initial-auth.ts';
 import type { EtcdSelector } from './etcd-selector.ts';
 import { flagProblems } from './flag-problems.ts';
-import type { EtcdHost, Legacy } from './host.ts';
-import { launchArguments } from './launch-arguments.ts';
+import type { EtcdHost, HostLaunch, Legacy } from './host.ts';
+import { launchArguments, type MemberLaunch } from './launch-arguments.ts';
 import { withRedactedExit, wrapAdoptedEtcd } from './redacted-exit.ts';
 import { publishedChecksum } from './release-source.ts';
 
@@ -131,7 +134,7 @@ async function adopt(deps: EtcdHostDeps, name: string): Promise<EtcdProcess | nu
 
 async function start(
   deps: EtcdHostDeps,
-  launch: EtcdLaunch,
+  launch: HostLaunch,
   name: string,
   signal: AbortSignal,
 ): Promise<EtcdProcess> {
@@ -148,6 +151,8 @@ async function start(
   await staging.discard(stage === 'launched' ? null : plan);
   const hostCheck = async () => ({ ...(await inspectDisk()), plan });
   const binaries = await selector.forLaunch(launch, hostCheck, signal);
+  // This comes first, because moving the WAL changes the files.
+  const mayTrust = (await consumeTrustedData(config, binaries.version)) && !launch.isInDoubt;
   const walDir = await deps.wal.prepareLaunch();
   for (const message of deps.wal.warnings()) warnOnce(`${message}.`);
   const { urls, dataDir, stateDir, tls } = config;
@@ -157,14 +162,7 @@ async function start(
   for (const problem of flagProblems(flags, config)) warnOnce(findingText(problem));
   const { version } = binaries;
   const member = { name, version, launch, walDir, clusterFlags: launch.settings?.flags };
-  const usable = { ...config, urls: await withoutLostAddresses(urls) };
-  const wanted = {
-    version,
-    args: launchArguments(usable, member),
-    restartArgs: launchArguments(usable, { ...member, launch: null, walDir: null }),
-  };
-  const firstRestart = await deps.legacy.firstRestart();
-  const args = firstRestart?.argumentsFor(wanted) ?? wanted.args;
+  const { args, isTrusted, check } = await chooseArguments(deps, member, mayTrust);
   const caCertificates = tls && (await readTrustedCas(tls));
   const plain = { args, environment: etcdEnvironment(process.env, extra.passEnv) };
   const command = (await deps.beforeLaunch?.(plain)) ?? plain;
@@ -181,10 +179,34 @@ async function start(
     ...(caCertificates === null ? {} : { authorities: caCertificates }),
     ...(launch.settings && { settings: launch.settings.mark }),
     ...(launch.fallback && { fallback: launch.fallback }),
-    ...(launch.isRestored && { isUncompared: true }),
+    ...(launch.isRestored && !isTrusted && { isUncompared: true }),
   });
-  void firstRestart?.check(launched, wanted);
-  return register(deps, launched, withRedactedExit(launched, extra.extraArgs));
+  void check(launched);
+  const handle = withRedactedExit(launched, extra.extraArgs);
+  return register(deps, launched, isTrusted ? { ...handle, isTrusted } : handle);
+}
+
+/**
+ * S36: with `mayTrust`, omits the initial corruption check if the compaction check will run. That
+ * one finds damage which left no trace in the file system.
+ */
+async function chooseArguments(
+  { config, legacy }: EtcdHostDeps,
+  { launch, ...member }: MemberLaunch & { readonly launch: EtcdLaunch },
+  mayTrust: boolean,
+) {
+  const { version } = member;
+  const usable = { ...config, urls: await withoutLostAddresses(config.urls) };
+  const restartArgs = launchArguments(usable, { ...member, launch: null, walDir: null });
+  const firstRestart = await legacy.firstRestart();
+  const effective = (args: readonly string[]) =>
+    firstRestart?.argumentsFor({ version, args, restartArgs }) ?? args;
+  const flags = startedFlags(['etcd', ...effective(restartArgs)], []);
+  const isTrusted = mayTrust && runsCompactionCheck(flags, version);
+  const chosen: EtcdLaunch = isTrusted ? { ...launch, isRestored: true } : launch;
+  const args = launchArguments(usable, { ...member, launch: chosen });
+  const check = (etcd: RunningEtcd) => firstRestart?.check(etcd, { version, args, restartArgs });
+  return { args: effective(args), isTrusted, check };
 }
 
 /** Records that etcd is running, whether it was launched or adopted. */

@@ -33,6 +33,7 @@ const stateFiles = [
   'peers.json',
   'split.json',
   'tls-migration.json',
+  'trusted-data.json',
   'unheard.json',
 ];
 

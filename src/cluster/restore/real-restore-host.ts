@@ -5,6 +5,7 @@ import type { DataOwner, HostCheck } from '../../../machines/disk-facts.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
 import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
 import { readDatabaseEnd } from '../../adapters/etcd/data-dir/database-end.ts';
+import { recordTrustedData } from '../../adapters/etcd/data-dir/trusted-data.ts';
 import { readLoggedRevision } from '../../adapters/etcd/data-dir/unapplied-writes.ts';
 import type { Clock } from '../../base/clock/clock.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
@@ -192,6 +193,9 @@ async function install(
   };
   await snapshots?.noteRestored(plan);
   const { movedTo } = await staging.install(plan);
+  // S36: all nodes restore the same pinned content, and one that cannot verify it compares all.
+  const isVerified = (installed.verifiedRevision ?? 0) >= (plan.snapshot?.revision ?? Infinity);
+  if (isVerified && !plan.snapshot?.isByHand) await recordTrustedData(config, null);
   await receipts.begin({ ...installed, movedTo });
   return { movedTo };
 }

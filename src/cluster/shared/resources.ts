@@ -125,6 +125,8 @@ export interface NodeResources<HostType = unknown> {
   readonly ungossipedEtcds: Map<string, UngossipedEtcd | null>;
   /** True if etcd started without comparing its data with its peers', because none was serving. */
   hasYetToCompare?: boolean;
+  /** Whether etcd reported its `corrupt` alarm when it last answered. Absent before that. */
+  hasCorruptAlarm?: boolean;
   /** The cluster size that the chart knows. Absent until the state dir has been read. */
   requiredSize?: number;
   /** The cluster's voters that the chart knows. Empty while they are unknown. */

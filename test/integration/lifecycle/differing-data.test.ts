@@ -1,17 +1,21 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { type ClusterMonitors, expectNothingLost } from '../../support/cluster-assertions.ts';
-import { corruptibleEntry, corruptValue } from '../../support/spoiled-data.ts';
-import { hasFeatureGates } from '../../support/tested-etcd.ts';
+import {
+  comparesAtStart,
+  corruptibleEntry,
+  corruptValueSilently,
+} from '../../support/spoiled-data.ts';
+import { hasFeatureGates, runsEtcd34 } from '../../support/tested-etcd.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 /**
- * The initial check would stop a member from serving corrupt data. The periodic check detects it
- * instead.
+ * After an orderly exit, the compaction check finds the damage. etcd 3.4 lacks it, so there the
+ * periodic check does, and the initial check must not stop the member first.
  */
-const checks = hasFeatureGates
-  ? '--feature-gates=InitialCorruptCheck=false --corrupt-check-time=5s'
-  : '--experimental-initial-corrupt-check=false --experimental-corrupt-check-time=5s';
+const checks = runsEtcd34
+  ? '--experimental-initial-corrupt-check=false --experimental-corrupt-check-time=5s'
+  : `--auto-compaction-retention=5s --${hasFeatureGates ? '' : 'experimental-'}compact-hash-check-time=2s`;
 
 let cluster: TestCluster;
 let witnesses: ClusterMonitors;
@@ -30,9 +34,16 @@ afterEach(() => cluster.destroy());
 test('a member whose data differs is named, and an operator can replace it', async () => {
   const corruptNode = await cluster.follower();
   const healthyNode = cluster.nodes.find((node) => node !== corruptNode)!;
-  await corruptNode.stop();
-  await corruptValue(corruptNode);
+  // S36: the data is compared after a crash, and not after an orderly exit.
+  await corruptNode.killBoth();
   corruptNode.start();
+  await cluster.isHealthy();
+  await corruptNode.isSettled();
+  expect(await comparesAtStart(corruptNode)).toBe(!runsEtcd34);
+  await corruptNode.stop();
+  await corruptValueSilently(corruptNode);
+  corruptNode.start();
+  expect(await comparesAtStart(corruptNode)).toBe(false);
 
   // Another node names the member in its status and in its log.
   const warningPattern = new RegExp(

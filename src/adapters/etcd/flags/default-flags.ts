@@ -18,7 +18,7 @@ export interface DefaultFlag {
    */
   readonly spellings: readonly FlagSpelling[];
   readonly why: string;
-  /** Omitted on the first start after a restore. */
+  /** Omitted if the launch skips etcd's comparison of the data. */
   readonly notOfRestored?: true;
   /** Omitted if etcd compares its members after each compaction. */
   readonly notWithCompactionCheck?: true;
@@ -72,9 +72,9 @@ export const defaultFlags: readonly DefaultFlag[] = [
     ],
     why:
       'A member compares its data with its peers before serving clients, so it cannot spread ' +
-      'corruption after an unclean shutdown. Skipped after a restore, when all members have ' +
-      'the same data. Also skipped while no member is serving, because each would wait for the ' +
-      'others; e2d compares those members once they are serving.',
+      'corruption after an unclean shutdown. It pauses the writes of each peer, so it is skipped ' +
+      'after an orderly exit or a restore. Also skipped while no member is serving, because each ' +
+      'would wait for the others; e2d compares those members once they are serving.',
     notOfRestored: true,
   },
   {

@@ -1,6 +1,7 @@
 import type { EtcdExitReason } from '../../../../machines/exit-facts.ts';
 import type { FailedSettings } from '../../../../machines/rolling-restart/fallback.ts';
 import type { ProcessCondition } from './process-condition.ts';
+import type { StopOptions } from './running-etcd.ts';
 
 /** A handle for a running etcd process. */
 export interface EtcdProcess {
@@ -13,11 +14,13 @@ export interface EtcdProcess {
   readonly fallback?: FailedSettings;
   /** For an adopted etcd: its data has not been compared with its peers' since it started. */
   readonly isUncompared?: true;
+  /** For a launched etcd: its data needs no comparison with its peers' (S36). */
+  readonly isTrusted?: true;
   /** Records that the data was compared, for the next e2d. */
   recordCompared?(): Promise<void>;
   readonly exited: Promise<{ readonly reason: EtcdExitReason }>;
-  /** Asks it to exit, and kills it after `graceMs`. For `hang`, see `StopOptions`. */
-  stop(options: { readonly graceMs: number; readonly hang?: string }): Promise<unknown>;
+  /** Asks it to exit, and kills it after `graceMs`. */
+  stop(options: Pick<StopOptions, 'graceMs' | 'hang' | 'isTrusted'>): Promise<unknown>;
   /** Stops watching it and leaves it running (S16). */
   release(): void;
 }

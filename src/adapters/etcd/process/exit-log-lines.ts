@@ -94,6 +94,11 @@ export function stoppedBySignal(tail: string): boolean {
   return tail.includes('received signal; shutting down');
 }
 
+/** Returns true if etcd finished its shutdown, which commits and closes its database. */
+export function closedItsData(tail: string): boolean {
+  return tail.includes('"msg":"closed etcd server"');
+}
+
 /** Returns the hashes of other members' data that differed from ours when etcd compared them. */
 export function differingHashes(tail: string): readonly number[] {
   return tail

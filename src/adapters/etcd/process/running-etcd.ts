@@ -1,8 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { anySignal } from '../../../base/clock/deadline.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
+import { recordTrustedData } from '../data-dir/trusted-data.ts';
 import { classifyExit, type LoggedExitReason } from './classify-exit.ts';
 import type { EtcdLog } from './etcd-log.ts';
+import { closedItsData } from './exit-log-lines.ts';
 import { type EtcdPidFile, removePidFile, writePidFile } from './pid-file.ts';
 import { isSameProcessAlive, readProcessStat } from './proc.ts';
 
@@ -25,6 +27,8 @@ export interface StopOptions {
    * with this as the reason, so that its supervisor restarts it.
    */
   readonly hang?: string;
+  /** True if nothing casts doubt on etcd's data. An orderly exit is then recorded (S36). */
+  readonly isTrusted?: boolean;
   /** Aborting this signal sends SIGKILL immediately, for an operator who cannot wait. */
   readonly force?: AbortSignal;
 }
@@ -61,6 +65,7 @@ export class RunningEtcd {
   readonly #watching = new AbortController();
   #stopRequested = false;
   #hang: string | null = null;
+  #isTrusted = false;
   #ended = false;
 
   constructor(options: RunningEtcdOptions) {
@@ -91,6 +96,7 @@ export class RunningEtcd {
   async stop(options: StopOptions): Promise<EtcdExit> {
     this.#stopRequested ||= options.hang === undefined;
     this.#hang ??= options.hang ?? null;
+    this.#isTrusted = options.isTrusted === true;
     await this.#signal(options.signal ?? 'SIGTERM');
     const graceful = await this.#exitWithin(options.graceMs, options.force);
     if (graceful !== null) return graceful;
@@ -158,8 +164,14 @@ export class RunningEtcd {
     const exit = { pid: this.pid, code, signal, requested: this.#stopRequested };
     // Without the log, the exit status still gives a reason. A stale pid file is harmless.
     const tail = await this.logTail().catch(() => '');
-    await removePidFile(this.#options.stateDir, this.pid).catch(() => undefined);
-    return { ...exit, reason: classifyExit({ ...exit, hang: this.#hang }, tail) };
+    const { stateDir } = this.#options;
+    await removePidFile(stateDir, this.pid).catch(() => undefined);
+    const reason = classifyExit({ ...exit, hang: this.#hang }, tail);
+    // An adopted etcd that was killed during its shutdown counts as stopped too.
+    const isOrderly = reason.kind === 'stopped' && closedItsData(tail);
+    const { dataDir, version } = this.record;
+    if (isOrderly && this.#isTrusted) await recordTrustedData({ stateDir, dataDir }, version);
+    return { ...exit, reason };
   }
 
   async #rotateLogLoop(): Promise<void> {

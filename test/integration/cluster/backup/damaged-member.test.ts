@@ -144,12 +144,16 @@ test('S38: one damaged member of three never spoils the backup', async () => {
   await cluster.isHealthy();
   expect((await cluster.leader()).name).not.toBe(other.name);
   await write('after the join');
+  const logged = cluster.nodes.map(({ log }) => log.length);
   await loseAllDisks();
   await cluster.isHealthy();
   for (const node of cluster.nodes) expect(await keysOn(node)).toEqual(written);
 
   // With one member unreachable, there is no majority until it returns.
   await write('after the restore');
+  // S36: the verified restore hashed no member. etcd 3.4 has no compaction check to rely on.
+  const logs = cluster.nodes.map(({ log }, index) => log.slice(logged[index])).join();
+  if (!runsEtcd34) expect(logs).not.toContain("Comparing the members' data");
   const [damaged, unreachable] = [await cluster.leader(), await cluster.follower()];
   await damageValue(damaged.dataDir, correct, wrong);
   unreachable.freeze();
