@@ -19,6 +19,7 @@ import { LogPositionRecorder } from '../cluster/disk/log-position-recorder.ts';
 import { markerLocationOf } from '../cluster/disk/machine-marker.ts';
 import { realDiskHost } from '../cluster/disk/real-disk-host.ts';
 import { WalPlacement } from '../cluster/disk/wal-placement.ts';
+import { CatchUpAdvice } from '../cluster/local-member/catch-up-advice.ts';
 import { EtcdSelector } from '../cluster/local-member/etcd-selector.ts';
 import type { LaunchPlan } from '../cluster/local-member/host.ts';
 import { realEtcdHost, requestedChecksum } from '../cluster/local-member/real-etcd-host.ts';
@@ -53,6 +54,7 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
   const selector = new EtcdSelector(config, log);
   const binaries = (signal: AbortSignal, version?: string) => selector.get(signal, version);
   const warn = (message: string) => log.warn(message);
+  const own = () => endpoints.at(config.urls.clientAdvertise);
   const disk = realDiskHost(config, { ...deps, ...diskParts, chosen: selector });
   const onProgress = (message: string) => log.info(message);
   const staging = new RestoreStaging({ dataDir, clock, binaries, onProgress });
@@ -68,7 +70,7 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
       ...(runs && { runOf: runs.runOf }),
       otherMembers: backup.pooledMembers(endpoints),
       lineage: async () => (await disk.readIdentity())?.lineage ?? null,
-      revision: () => backup.revisionOf(endpoints.at(config.urls.clientAdvertise)),
+      revision: () => backup.revisionOf(own()),
       onProblem: throttledLogger((message) => log.warn({ rule: 'S19' }, message), clock),
       onOtherCluster: (warning) => log.warn({ rule: 'S33' }, `An operator is needed: ${warning}.`),
     });
@@ -83,7 +85,8 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
   const readiness = await openReadiness(config, deps);
   const hooks = { onRunning, beforeLaunch: readiness?.beforeLaunch };
   const legacy = new AdoptionLegacy({ ...deps, config });
-  const shared = { ...deps, legacy, config, chosen: selector, disk, staging, wal };
+  const catchUp = new CatchUpAdvice({ clock, log, own });
+  const shared = { ...deps, legacy, catchUp, config, chosen: selector, disk, staging, wal };
   const etcdVersion = () => selector.last();
   const host = {
     ...disk,
@@ -105,7 +108,8 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
     ...host,
     receipts,
     readiness,
-    warnings: () => warningsOf(selector, [hiddenData, logPosition, wal, disk.disk], legacy),
+    warnings: () =>
+      warningsOf(selector, [hiddenData, logPosition, wal, disk.disk], [legacy, catchUp]),
     droppedStore: await droppedStoreWarnings(config, markerLocation),
     installing: () => selector.installing,
     restoreProgress: () => staging.progress,
@@ -126,15 +130,19 @@ function diskPartsOf(config: NodeConfig, { clock, log }: RealHostDeps) {
 
 const newRunId = () => randomBytes(4).toString('hex');
 
-interface DiskPart {
+interface WarningSource {
   warnings(): readonly string[];
 }
 
-function warningsOf(etcd: EtcdSelector, disk: readonly DiskPart[], legacy: AdoptionLegacy) {
+function warningsOf(
+  etcd: EtcdSelector,
+  disk: readonly WarningSource[],
+  configuration: readonly WarningSource[],
+) {
   return [
     ...warningsOfKind('etcd-version', etcd.warnings()),
     ...disk.flatMap((part) => warningsOfKind('disk', part.warnings())),
-    ...warningsOfKind('configuration', legacy.warnings()),
+    ...configuration.flatMap((part) => warningsOfKind('configuration', part.warnings())),
   ];
 }
 

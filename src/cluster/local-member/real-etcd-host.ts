@@ -32,6 +32,7 @@ import { readTrustedCas } from '../certificates/trusted-cas.ts';
 import type { DiskHost } from '../disk/host.ts';
 import type { WalPlacement } from '../disk/wal-placement.ts';
 import { isFounding, readInitialPassword } from '../users/initial-auth.ts';
+import { type CatchUpAdvice, endOfLargeDatabase } from './catch-up-advice.ts';
 import type { EtcdSelector } from './etcd-selector.ts';
 import { flagProblems } from './flag-problems.ts';
 import type { EtcdHost, HostLaunch, Legacy } from './host.ts';
@@ -51,6 +52,7 @@ interface EtcdHostDeps {
   readonly wal: Pick<WalPlacement, 'prepareLaunch' | 'warnings'>;
   readonly inspectDisk: () => Promise<HostCheck>;
   readonly legacy: Legacy;
+  readonly catchUp: Pick<CatchUpAdvice, 'watch'>;
   readonly warnOnce: (message: string) => void;
   /** Called for a launched and for an adopted etcd. */
   readonly onRunning: (etcd: RunningEtcd) => void;
@@ -168,6 +170,7 @@ async function start(
   const command = (await deps.beforeLaunch?.(plain)) ?? plain;
   // Both options can combine the gateway with authentication without "e2d etcd auth enable".
   const mayBeUnsafe = tls?.clientCertAuth && (config.etcd.grpcGateway || config.login?.isInitial);
+  const fromIndex = await endOfLargeDatabase(dataDir);
   const launched = await launchEtcd({
     exe: binaries.etcd,
     version,
@@ -182,6 +185,7 @@ async function start(
     ...(launch.isRestored && !isTrusted && { isUncompared: true }),
   });
   void check(launched);
+  void deps.catchUp.watch({ fromIndex, version, flags, signal: launched.watching });
   const handle = withRedactedExit(launched, extra.extraArgs);
   return register(deps, launched, isTrusted ? { ...handle, isTrusted } : handle);
 }
