@@ -28,7 +28,7 @@ const placeholders = {
   [contextPlaceholder]: 'the kubectl context of this cluster',
 };
 
-/** Returns the cause, the steps that make room, and the lasting fix. */
+/** Returns the cause, the size, the steps that make room, and the lasting fix. */
 export function adviceTexts(report: UsageReport, reach: Reach): Paragraph[] {
   const steps = report.advice
     .flatMap((advice) => advice.steps.map((step) => ({ advice, step })))

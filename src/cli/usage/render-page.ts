@@ -1,10 +1,12 @@
 import { createHash } from 'node:crypto';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { sanitizeLines } from '../../base/errors/sanitize.ts';
+import { defaultQuotaBytes } from '../../cluster/usage/advise.ts';
 import type { UsageOverTime } from '../../cluster/usage/over-time/types.ts';
 import type { ChartData } from '../../tools/usage-page/chart-data.ts';
 import { unknownReach } from './advice-commands.ts';
 import { adviceTexts } from './advice-texts.ts';
+import { pageVerdict } from './page-verdict.ts';
 import { renderOverTime } from './render-over-time.ts';
 import {
   headline,
@@ -32,10 +34,11 @@ export function renderPage(
   const hash = createHash('sha256').update(script).digest('base64');
   const policy = `default-src 'none'; script-src 'sha256-${hash}'; style-src 'unsafe-inline'`;
   // The page is read on other machines, where the same address or node can be another cluster.
-  const advice = adviceTexts(report, unknownReach).flatMap(({ text, commands = [] }) => [
-    tag('p', text),
-    ...(commands.length > 0 ? [tag('pre', commands.join('\n'))] : []),
-  ]);
+  const paragraphs = adviceTexts(report, unknownReach).map(({ text, commands = [] }) =>
+    [tag('p', text), ...(commands.length > 0 ? [tag('pre', commands.join('\n'))] : [])].join('\n'),
+  );
+  const [cause, size, ...advice] = paragraphs;
+  const { level, title } = pageVerdict(report);
   return [
     '<!doctype html>',
     '<html lang="en">',
@@ -44,29 +47,51 @@ export function renderPage(
     '<meta name="viewport" content="width=device-width, initial-scale=1">',
     '<title>What fills etcd</title>',
     `<style>${style}</style>`,
-    '<h1>What fills etcd</h1>',
-    ...advice,
-    '<h2>Size</h2>',
-    ...[headline(report), `Created at ${utcSeconds(createdAtMs)}.`, ...notes(report)].map((text) =>
-      tag('p', text),
-    ),
-    ...renderParts(report),
-    '<h2>Keys by prefix</h2>',
-    '<nav id="path"></nav>',
-    '<div id="treemap" role="img" aria-label="Treemap. The tables below have its sizes."></div>',
-    legend([
-      ['live', 'Mostly live data'],
-      ['mixed', 'Both'],
-      ['old', 'Mostly old revisions'],
+    `<header class="${level}">`,
+    tag('small', `e2d usage · ${utcSeconds(createdAtMs)}`),
+    tag('h1', title),
+    ...renderGauge(report),
+    size,
+    cause,
+    '</header>',
+    ...card('What to do', advice),
+    ...card('Where the space goes', [
+      ...[headline(report), ...notes(report)].map((text) => tag('p', text)),
+      ...renderParts(report),
     ]),
-    '<h2>Writes over time (UTC)</h2>',
-    ...renderWrites(report.overTime),
-    '<h2>Largest groups and keys</h2>',
-    ...sectionsOf(report, rowLimits).map(renderTable),
+    ...card('Keys by prefix', [
+      '<nav id="path"></nav>',
+      '<div id="treemap" role="img" aria-label="Treemap. The tables below have its sizes."></div>',
+      '<p id="treemap-note"></p>',
+      legend([
+        ['live', 'Mostly live data'],
+        ['mixed', 'Both'],
+        ['old', 'Mostly old revisions'],
+      ]),
+    ]),
+    ...card('Writes over time (UTC)', renderWrites(report.overTime)),
+    ...card('Largest groups and keys', sectionsOf(report, rowLimits).map(renderTable)),
     `<script type="application/json" id="data">${chartJson(report)}</script>`,
     `<script>${script}</script>`,
     '</html>\n',
   ].join('\n');
+}
+
+function card(title: string, content: readonly string[]): string[] {
+  return content.length === 0 ? [] : ['<section>', tag('h2', title), ...content, '</section>'];
+}
+
+/** Assumes the same quota as the advice does, if etcd did not report it. */
+function renderGauge({ source, quotaBytes, isFull, largestMemberBytes }: UsageReport): string[] {
+  if (source.isRebuilt) return [];
+  const limitBytes = quotaBytes ?? (isFull ? largestMemberBytes : defaultQuotaBytes);
+  const percent = Math.round((100 * largestMemberBytes) / limitBytes);
+  const filled = Math.min(100, percent);
+  const label = `${percent || 'Under 1'}% of the ${quotaBytes === null ? 'assumed ' : ''}quota`;
+  return [
+    `<div class="gauge"><div role="meter" aria-label="Quota used" aria-valuenow="${filled}">`,
+    `<div style="width: ${filled}%"></div></div>${tag('b', label)}</div>`,
+  ];
 }
 
 function renderParts(report: UsageReport): string[] {

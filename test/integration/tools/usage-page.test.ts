@@ -6,6 +6,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, type TestContext, test } from 'vitest';
 import { preparePage } from '../../../src/cli/usage/write-page.ts';
 import type { UsageOverTime } from '../../../src/cluster/usage/over-time/types.ts';
+import type { PrefixUsage } from '../../../src/cluster/usage/report.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import { oneEtcd } from '../../support/one-etcd.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -66,6 +67,7 @@ test('the treemap can be clicked into, keys stay text, and there are no values',
   expect(result).toMatchObject({ exit: 0, err: `Wrote ${file}\n` });
   expect(readFileSync(file, 'utf8')).not.toContain('secret-value');
   const page = await open(context);
+  expect(await readText(page, 'header.good')).toMatch(/has enough space\s+Under 1% of the quota/);
   expect(await readText(page, 'table')).toContain(`/app/${markup}/</script>`);
   expect(await page.locator('#treemap').textContent()).toContain('escaped:/%FF%1B/');
 
@@ -110,6 +112,30 @@ test('the timeline shows a gap as a gap, and writers as text', async (context) =
   };
   await expect.poll(() => tooltipAt(240)).toContain('Writes: 3');
   await expect.poll(() => tooltipAt(620)).toContain('Gap: unknown writes');
+});
+
+test('a full database is an emergency, and one huge key leaves room for the others', async (context) => {
+  const report = await usageOf('--etcd-endpoints', url());
+  const part = (prefix: string, liveBytes: number, ...children: PrefixUsage[]): PrefixUsage => ({
+    ...{ prefix, name: prefix, isKey: children.length === 0, children },
+    ...{ keys: 1, liveBytes, oldRevisions: 0, oldBytes: 0 },
+  });
+  const huge = part('/a/b/', 9_900, part(`/a/b/${markup}`, 9_900));
+  const tree = part('', 10_000, part('/a/', 10_000, huge, part('/a/small', 100)));
+  const write = await preparePage(file);
+  await write({ ...report, tree, isFull: true, quotaBytes: report.largestMemberBytes });
+  const page = await open(context);
+  expect(await readText(page, 'header.emergency h1')).toContain('is full, and etcd rejects writes');
+  expect(await page.getByRole('meter').getAttribute('aria-valuenow')).toBe('100');
+  expect(await page.locator('#path button').allTextContents()).toEqual(['All keys', '/a/']);
+  expect(await page.locator('#treemap').textContent()).toContain('/a/small');
+  expect(await readText(page, '#treemap-note')).toMatch(/^Not to scale: \/a\/b\/ holds 99%/);
+
+  await write({ ...report, tree: part('', 9_900, huge), quotaBytes: null });
+  await page.reload();
+  expect(await readText(page, 'header.unknown')).toContain('of the assumed quota');
+  expect(await readText(page, '#treemap-note')).toBe(`All data is in /a/b/${markup}`);
+  expect(await page.locator('#treemap').isVisible()).toBe(false);
 });
 
 test('the commands on a page name no cluster, because it is read on other machines', async () => {

@@ -5,6 +5,8 @@ import { bytes } from '../../inspect-page/page/format-text.ts';
 
 /** The page opens inside a prefix that holds nearly everything, such as `/registry/`. */
 const dominantShare = 0.95;
+/** If the first view still has such a part, it gets only this share of the area. */
+const maxDrawnShare = 0.7;
 const shownLevels = 2;
 
 /** From the root to a prefix. */
@@ -25,11 +27,28 @@ const sizeOf = ({ liveBytes, oldBytes }: Pick<Tile, 'liveBytes' | 'oldBytes'>) =
 
 /** Shows two levels of the tree, and opens a prefix when it is clicked. */
 export function drawTreemap(chart: ECharts, root: PrefixUsage): void {
+  const start = startOf(root);
+  const first = start.at(-1) ?? root;
+  const note = byId('treemap-note');
+  if (bytesBesideLargest(first) === 0) {
+    const only = dominantParts(root).at(-1);
+    note.textContent = only ? `All data is in ${only.prefix}` : 'There are no keys.';
+    byId('treemap').hidden = true;
+    return;
+  }
   let tiles: Tile[] = [];
   const show = (path: Path) => {
     tiles = [];
+    const data = dataOf(path, tiles, shownLevels);
+    const [shrunk] = path.at(-1) === first ? dominantParts(first) : [];
+    if (shrunk !== undefined && data[0] !== undefined) {
+      data[0].value = (bytesBesideLargest(first) * maxDrawnShare) / (1 - maxDrawnShare);
+    }
+    note.textContent = shrunk
+      ? `Not to scale: ${shrunk.prefix} holds ${percentOf(shrunk, first)}%, and is drawn smaller.`
+      : '';
     chart.setOption(
-      optionOf(dataOf(path, tiles, shownLevels), (item) => tileOf(item, tiles)),
+      optionOf(data, (item) => tileOf(item, tiles)),
       { notMerge: true },
     );
     showNavigation(path, show);
@@ -38,18 +57,33 @@ export function drawTreemap(chart: ECharts, root: PrefixUsage): void {
     const target = tileOf(item, tiles)?.target;
     if (target !== undefined) show(target);
   });
-  show(startOf([root]));
+  show(start);
 }
 
-function startOf(path: Path): Path {
-  const node = path.at(-1);
-  const [largest] = node?.children ?? [];
-  if (node === undefined || largest === undefined || largest.children.length === 0) return path;
-  return sizeOf(largest) < dominantShare * sizeOf(node) ? path : startOf([...path, largest]);
+function percentOf(part: PrefixUsage, whole: PrefixUsage): number {
+  return Math.floor((100 * sizeOf(part)) / sizeOf(whole));
+}
+
+/** Returns the part that holds nearly all of a prefix, the one that holds nearly all of it, etc. */
+function dominantParts(node: PrefixUsage): PrefixUsage[] {
+  const [largest] = node.children;
+  const isDominant = largest !== undefined && sizeOf(largest) >= dominantShare * sizeOf(node);
+  return isDominant ? [largest, ...dominantParts(largest)] : [];
+}
+
+function bytesBesideLargest(node: PrefixUsage): number {
+  return sizeOf(node) - sizeOf(node.children[0] ?? node);
+}
+
+/** Follows the dominant parts to the one that has the most to show besides its largest block. */
+function startOf(root: PrefixUsage): Path {
+  const path = [root, ...dominantParts(root)];
+  const others = path.map(bytesBesideLargest);
+  return path.slice(0, others.indexOf(Math.max(...others)) + 1);
 }
 
 /** The library gets only numbers, because it reads names as templates and as HTML. */
-function dataOf(path: Path, tiles: Tile[], levels: number): object[] {
+function dataOf(path: Path, tiles: Tile[], levels: number): { value: number }[] {
   const node = path.at(-1);
   if (node === undefined || node.children.length === 0 || levels === 0) return [];
   const datumOf = (tile: Tile, children: readonly object[] = []) => ({
