@@ -19,6 +19,7 @@ import { subjectsOf } from '../../tools/visualize/views.ts';
 import type { Terminal } from '../output/terminal.ts';
 import { describeBackup, describeSnapshots } from '../snapshot/status-lines.ts';
 import { headline } from '../status/describe-cluster.ts';
+import { isRestoring } from './is-restoring.ts';
 import { withCurrentIds } from './older-report.ts';
 
 /** An incident bundle or an event log segment. */
@@ -78,7 +79,9 @@ function pageReports({ ask, askCertificates, readRanges, signal }: Inspection): 
       dueMs = systemClock.nowMs() + certificatesEveryMs;
     }
     const backup = backupSummary(report, cache);
-    const verdict = { health: verdictOf(report), headline: headline(report) };
+    const verdict = isRestoring(report)
+      ? ({ health: 'restoring', headline: 'A restore is in progress' } as const)
+      : { health: verdictOf(report), headline: headline(report) };
     return { ...report, glance: { ...verdict, backup, certificates } };
   };
 }

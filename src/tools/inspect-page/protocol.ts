@@ -11,7 +11,7 @@ export type { RestorableRange };
 export interface PageReport extends InspectReport {
   /** The summary at the top of the page. */
   readonly glance: {
-    readonly health: 'well' | 'degraded' | 'down';
+    readonly health: 'well' | 'degraded' | 'down' | 'restoring';
     readonly headline: string;
     readonly backup: BackupSummary;
     /** Null if unknown. */

@@ -11,8 +11,6 @@ const flashMs = 1600;
 /** Below this scale the small text in a picture is unreadable, so it is hidden. */
 const legibleScale = 0.72;
 const smallestScale = 0.5;
-/** The scale that decides how much width a picture gets alongside others. */
-const sharedScale = 0.62;
 const followActive = 'follow';
 
 interface Picture {
@@ -22,7 +20,8 @@ interface Picture {
   readonly isDetail: boolean;
   readonly svg: SVGSVGElement;
   readonly scroller: HTMLElement;
-  readonly figure: HTMLElement;
+  /** Only the lifecycle chart is open at first. */
+  readonly fold: HTMLDetailsElement;
   readonly states: readonly { readonly id: string; readonly box: SVGGElement }[];
   readonly arrows: readonly (Arrow & { readonly group: SVGGElement })[];
 }
@@ -40,14 +39,19 @@ export class ChartView {
     const view = new ChartView();
     view.#pictures = await Promise.all(chart.pictures.map((picture) => view.#draw(picture)));
     view.#fillPictureMenu();
-    byId('pictures').replaceChildren(...view.#pictures.map(({ figure }) => figure));
+    byId('pictures').replaceChildren(...view.#pictures.map(({ fold }) => fold));
     new ResizeObserver(() => view.#resize()).observe(byId('pictures'));
     view.#updateVisible();
     return view;
   }
 
   constructor() {
-    byId('picture').addEventListener('change', () => this.#updateVisible());
+    byId('picture').addEventListener('change', () => {
+      this.#updateVisible();
+      for (const { fold, isOverview } of this.#pictures) {
+        fold.open = isOverview || (this.#shown.length === 1 && !fold.hidden);
+      }
+    });
     byId('smaller').addEventListener('click', () => this.#setZoom(this.#zoom / 1.25));
     byId('larger').addEventListener('click', () => this.#setZoom(this.#zoom * 1.25));
     byId('fit').addEventListener('click', () => this.#setZoom(1));
@@ -105,9 +109,13 @@ export class ChartView {
     }
     const svg = document.importNode(parsed, true);
     if (!(svg instanceof SVGSVGElement)) throw new Error(`${file} is not an SVG image.`);
-    const caption = element('figcaption', element('strong', name), ` ${description}`);
     const scroller = element('section.scroller', { 'aria-label': `Diagram of ${name}` });
     scroller.append(svg);
+    const figure = element('figure', scroller, { 'data-picture': name });
+    const fold = document.createElement('details');
+    fold.append(element('summary', element('strong', name), ` ${description}`), figure);
+    fold.open = name === supervisor;
+    fold.addEventListener('toggle', () => this.#resize());
     return {
       name,
       state,
@@ -115,7 +123,7 @@ export class ChartView {
       isDetail,
       svg,
       scroller,
-      figure: element('figure', caption, scroller, { 'data-picture': name }),
+      fold,
       states: [...svg.querySelectorAll<SVGGElement>('g[data-state]')].map((box) => ({
         id: box.dataset['state'] ?? '',
         box,
@@ -143,7 +151,7 @@ export class ChartView {
         ? isOverview || (!isDetail && this.#active.has(state))
         : Number(value) === index;
     const shown = this.#pictures.filter(isShown);
-    for (const picture of this.#pictures) picture.figure.hidden = !shown.includes(picture);
+    for (const picture of this.#pictures) picture.fold.hidden = !shown.includes(picture);
     const changed =
       shown.length !== this.#shown.length || shown.some((one, i) => one !== this.#shown[i]);
     this.#shown = shown;
@@ -156,11 +164,11 @@ export class ChartView {
   }
 
   #resize(): void {
-    for (const { svg, scroller, figure, isOverview } of this.#shown) {
+    for (const { svg, scroller, fold, isOverview } of this.#shown) {
+      if (!fold.open) continue;
       if (svg.dataset['width'] === undefined) cropToDrawing(svg);
       const width = Number(svg.dataset['width']);
       const isAlone = this.#shown.length === 1;
-      figure.style.setProperty('--room', `${isOverview || isAlone ? 2000 : width * sharedScale}px`);
       const largest = isAlone ? 1.2 : isOverview ? 1 : 0.95;
       const fitting = Math.min(largest, scroller.clientWidth / width);
       const scale = Math.max(smallestScale, fitting) * this.#zoom;

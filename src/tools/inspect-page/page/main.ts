@@ -3,15 +3,15 @@
 import { plainEventType } from '../../../../machines/plain-names.ts';
 import type { ChartDescription, LiveErrorEvent, PageReport, ReportEvent } from '../protocol.ts';
 import { ChartView } from './chart-view.ts';
+import { Descriptions } from './descriptions.ts';
 import { download, downloadText } from './download.ts';
 import { byId, element, fill } from './elements.ts';
-import { dayOf, eventName, splitCamelCase, timeOfDay } from './format-text.ts';
+import { dayOf, timeOfDay } from './format-text.ts';
 import { listenForFiles } from './listen-for-files.ts';
 import { hideBundles, unpackBundles } from './open-bundle.ts';
 import { Panel } from './panel.ts';
 import { removeProblem, showProblem } from './problems.ts';
 import { BadLog, readLog, readText } from './read-log.ts';
-import { leavesOf, type StatesIn, shortId, statesInCharts } from './state-path.ts';
 import type { Step } from './step.ts';
 import { StepsList } from './steps-list.ts';
 import { isSignificant, Timeline } from './timeline.ts';
@@ -23,7 +23,7 @@ class Page {
   readonly #chartView: ChartView;
   readonly #panel: Panel;
   readonly #stepsList: StepsList;
-  readonly #stateIdsIn: StatesIn;
+  readonly #descriptions: Descriptions;
   readonly #hash: string;
   readonly #live = new Timeline();
   #logs: Timeline | null = null;
@@ -37,10 +37,10 @@ class Page {
   #announced = '';
 
   constructor(chart: ChartDescription, chartView: ChartView) {
-    this.#stateIdsIn = statesInCharts(chart.statesByPublicId);
+    this.#descriptions = new Descriptions(chart);
     this.#hash = chart.definitionHash;
-    this.#panel = new Panel(chart);
-    this.#stepsList = new StepsList((nth) => this.#goTo(nth), this.#stateIdsIn);
+    this.#panel = new Panel(chart.rules, this.#descriptions);
+    this.#stepsList = new StepsList((nth) => this.#goTo(nth), this.#descriptions);
     this.#chartView = chartView;
   }
 
@@ -115,8 +115,13 @@ class Page {
   }
 
   #flash(step: Step, order = 0): void {
-    const before = this.#stateIdsIn(step.from);
-    this.#chartView.flash(before, this.#stateIdsIn(step.to), plainEventType(step.event), order);
+    const { statesIn } = this.#descriptions;
+    this.#chartView.flash(
+      statesIn(step.from),
+      statesIn(step.to),
+      plainEventType(step.event),
+      order,
+    );
   }
 
   #render(): void {
@@ -155,7 +160,8 @@ class Page {
     const at = this.#visible[this.#index ?? this.#visible.length - 1];
     if (at === undefined) return null;
     const step = this.#timeline.steps[at];
-    return step === undefined ? null : viewOfStep(this.#timeline, this.#stateIdsIn, step.node, at);
+    const { statesIn } = this.#descriptions;
+    return step === undefined ? null : viewOfStep(this.#timeline, statesIn, step.node, at);
   }
 
   #renderView(): void {
@@ -212,24 +218,16 @@ class Page {
     const text =
       step === undefined
         ? 'No steps yet'
-        : `${timeOfDay(step.wallMs)} · ${step.node} · ${eventName(step.event)} · step ${value + 1} of ${last + 1} · ${dayOf(step.wallMs)}`;
+        : `${timeOfDay(step.wallMs)} · ${step.node} · step ${value + 1} of ${last + 1} · ${dayOf(step.wallMs)} · ${this.#descriptions.ofStep(step)}`;
     byId('line-label').textContent = text;
     slider.setAttribute('aria-label', 'Timeline');
-    slider.setAttribute(
-      'aria-valuetext',
-      step === undefined ? text : `${text}. ${this.#statesIn(step)}`,
-    );
+    slider.setAttribute('aria-valuetext', text);
   }
 
   #renderSteps(): void {
     const { steps, nodes } = this.#timeline;
     const visible = this.#visible.flatMap((at) => steps[at] ?? []);
     this.#stepsList.show(visible, this.#index, nodes.length > 1);
-  }
-
-  #statesIn({ to }: Step): string {
-    const names = leavesOf(this.#stateIdsIn(to)).map((id) => splitCamelCase(shortId(id)));
-    return names.join(', ');
   }
 
   #goTo(nth: number): void {

@@ -2,8 +2,9 @@ import { capitalize } from '../../../../machines/phrases.ts';
 // The text part of the page: the cluster's status, the backups, and the node's state.
 
 import { backgroundEffects, plainName } from '../../../../machines/plain-names.ts';
-import type { ChartDescription, StateDescription } from '../protocol.ts';
+import type { ChartDescription } from '../protocol.ts';
 import { backupVerdict, rangeTable, rangeTimeline } from './backups.ts';
+import type { Descriptions } from './descriptions.ts';
 import { byId, type Content, element, fill, pair } from './elements.ts';
 import { duration, splitCamelCase, timeOfDay } from './format-text.ts';
 import { leavesOf, parentOf, shortId, supervisor } from './state-path.ts';
@@ -12,16 +13,12 @@ import { membersTable, peersTable } from './tables.ts';
 import type { View } from './view.ts';
 
 export class Panel {
-  readonly #states = new Map<string, StateDescription>();
   readonly #rules: ChartDescription['rules'];
+  readonly #descriptions: Descriptions;
 
-  constructor({ charts, rules }: ChartDescription) {
+  constructor(rules: ChartDescription['rules'], descriptions: Descriptions) {
     this.#rules = rules;
-    const register = (state: StateDescription): void => {
-      this.#states.set(state.id, state);
-      state.states.forEach(register);
-    };
-    charts.forEach(register);
+    this.#descriptions = descriptions;
     const observer = new ResizeObserver((changes) => {
       for (const { target } of changes) updateTabStop(target);
     });
@@ -82,10 +79,7 @@ export class Panel {
 
   /** Describes the state and the decision for screen readers. */
   announcement({ node, ids, decision }: View): string {
-    const states = leavesOf(ids).map((id) => {
-      const description = this.#states.get(id)?.description ?? '';
-      return `${splitCamelCase(shortId(id)).replaceAll('.', ', ')}. ${description}`;
-    });
+    const states = leavesOf(ids).map((id) => this.#descriptions.ofState(id));
     const why = decision === null ? '' : ` Rule ${decision.rule}: ${decision.reason}`;
     return `${node} is now: ${states.join(' ')}${why}`;
   }
@@ -94,13 +88,20 @@ export class Panel {
     // A path's own chart is more specific than the supervisor. A member has too many states to
     // list.
     const leaves = leavesOf(ids);
-    const state = (leaves.length === 2 ? leaves[1] : leaves[0]) ?? supervisor;
+    const inPath = leaves.find((id) => id.startsWith(`${path}.`));
+    const state = inPath ?? (leaves.length === 2 ? leaves[1] : leaves[0]) ?? supervisor;
     return [
-      element('p.state', splitCamelCase(shortId(state)).replaceAll('.', ' › ')),
+      element('p.state', this.#descriptions.ofState(state)),
       element(
         'dl.facts',
+        errors.map(([chart, message]) =>
+          pair('Last error', [element('span.internal', `${chart}: `), message]),
+        ),
+      ),
+      element(
+        'dl.facts.internal',
+        pair('State', splitCamelCase(shortId(state)).replaceAll('.', ' › ')),
         path === undefined ? null : pair('Path', path ?? 'none yet'),
-        errors.map(([chart, message]) => pair(`Last error of ${chart}`, message)),
       ),
     ];
   }
@@ -111,7 +112,7 @@ export class Panel {
     const branch = (id: string): HTMLElement => {
       const parent = children.includes(id) ? `${id}.active` : id;
       const inner = id === supervising ? children : ids.filter((one) => parentOf(one) === parent);
-      const { key = id, description = null } = this.#states.get(id) ?? {};
+      const { key = id, description = null } = this.#descriptions.states.get(id) ?? {};
       return element(
         inner.length === 0 ? 'li.leaf' : 'li',
         element('span', splitCamelCase(key)),
@@ -144,7 +145,7 @@ export class Panel {
       facts.length === 0
         ? null
         : element(
-            'dl.facts',
+            'dl.facts.internal',
             facts.map(([name, value]) => pair(splitCamelCase(name), formatFact(value))),
           ),
     ];

@@ -9,9 +9,10 @@ import type { GlanceView, View } from './view.ts';
 
 export function verdictLines({ glance }: View): Content {
   if (!glance) return element('p.quiet', 'Cluster health is available only in the live view.');
-  const { headline, reportedAt } = glance;
+  const { headline, health, reportedAt } = glance;
   return [
     element('p.headline', headline),
+    health === 'restoring' ? element('p', 'Clients may have to wait until it ends.') : null,
     reportedAt === undefined
       ? null
       : element('p.quiet', `This node is unreachable. Last report: ${timeOfDay(reportedAt)}.`),
@@ -40,8 +41,9 @@ function unknownText(verdict: Unknown): Content {
   return element('strong.is-wait', capitalize(describeUnknown(verdict, duration)));
 }
 
-function quorumText({ quorum, verdicts }: GlanceView, leader: string | null): Content {
+function quorumText({ health, quorum, verdicts }: GlanceView, leader: string | null): Content {
   const { state, witnesses } = quorum;
+  if (health === 'restoring' && state !== 'held') return 'Not confirmed during the restore.';
   if (isUnknown(verdicts?.quorum)) return unknownText(verdicts.quorum);
   if (witnesses.length > 0) return `Held, according to ${witnesses.join(', ')}.`;
   const level = { held: 'good', lost: 'bad', unknown: 'wait' }[state];

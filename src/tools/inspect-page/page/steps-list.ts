@@ -1,9 +1,11 @@
 // Lists the steps around the selected one, newest first. A click on a step selects it.
 
+import { capitalize } from '../../../../machines/phrases.ts';
 import { plainName, plainSummary } from '../../../../machines/plain-names.ts';
+import type { Descriptions } from './descriptions.ts';
 import { byId, element, fill } from './elements.ts';
 import { eventName, timeOfDay } from './format-text.ts';
-import { leavesOf, type StatesIn, shortId } from './state-path.ts';
+import { leavesOf, shortId } from './state-path.ts';
 import type { Step } from './step.ts';
 
 const maxListed = 15;
@@ -11,11 +13,11 @@ const maxAhead = 5;
 
 export class StepsList {
   readonly #goTo: (nth: number) => void;
-  readonly #statesIn: StatesIn;
+  readonly #descriptions: Descriptions;
 
   /** @param goTo selects a step by its index among the visible steps */
-  constructor(goTo: (nth: number) => void, statesIn: StatesIn) {
-    this.#statesIn = statesIn;
+  constructor(goTo: (nth: number) => void, descriptions: Descriptions) {
+    this.#descriptions = descriptions;
     this.#goTo = goTo;
   }
 
@@ -66,6 +68,7 @@ export class StepsList {
     step: Step,
     { isSelected, severalNodes }: { readonly isSelected: boolean; readonly severalNodes: boolean },
   ): HTMLElement {
+    const title = this.#descriptions.ofStep(step);
     return element(
       'li',
       element(
@@ -80,11 +83,13 @@ export class StepsList {
         element(
           'span.what',
           severalNodes ? `${step.node} · ` : null,
-          element('strong', eventName(step.event)),
-          step.summary ? ` ${plainSummary({ event: step.event, summary: step.summary })}` : null,
+          title,
           step.times > 1 ? ` (${step.times} times)` : null,
         ),
-        this.#notes(step).map((note) => element('small', note)),
+        reasonsOf(step).map(([rule, text]) =>
+          element('small', capitalize(text) === title ? `Rule ${rule}` : `${rule}: ${text}`),
+        ),
+        this.#internalNotes(step).map((note) => element('small.internal', note)),
         step.isKilledAfter
           ? element('small.killed', 'e2d was killed after this step: its log ends without a stop.')
           : null,
@@ -92,27 +97,28 @@ export class StepsList {
     );
   }
 
-  #notes({ from, to, effects, decision }: Step): readonly string[] {
-    const unexplained = effects.filter(({ reason }) => !reason).map(({ id }) => plainName(id));
+  #internalNotes({ event, summary, from, to, effects }: Step): readonly string[] {
     return [
+      `${eventName(event)} ${summary ? plainSummary({ event, summary }) : ''}`,
       from === to ? null : this.#describeTransition(from, to),
-      decision === null ? null : `${decision.rule}: ${decision.reason}`,
-      ...effects.map(({ id, reason }) =>
-        reason && reason.sentence !== decision?.reason
-          ? `started ${plainName(id)} (${reason.rule}: ${reason.sentence})`
-          : null,
-      ),
-      unexplained.length === 0 ? null : `started ${unexplained.join(', ')}`,
+      effects.length === 0 ? null : `started ${effects.map(({ id }) => plainName(id)).join(', ')}`,
     ].filter((note) => note !== null);
   }
 
   /** Names only the states that changed. */
   #describeTransition(from: string, to: string): string {
-    const before = leavesOf(this.#statesIn(from));
-    const after = leavesOf(this.#statesIn(to));
+    const before = leavesOf(this.#descriptions.statesIn(from));
+    const after = leavesOf(this.#descriptions.statesIn(to));
     const left = before.filter((id) => !after.includes(id));
     const entered = after.filter((id) => !before.includes(id));
     const names = (ids: readonly string[]) => ids.map(shortId).join(', ');
     return `${names(left)} → ${names(entered)}`.trim();
   }
+}
+
+/** Returns the rule and the text of the decision and of each effect, without repeats. */
+function reasonsOf({ decision, effects }: Step): readonly (readonly [string, string])[] {
+  const rules = new Map<string, string>(decision ? [[decision.reason, decision.rule]] : []);
+  for (const { reason } of effects) if (reason) rules.set(reason.sentence, reason.rule);
+  return [...rules].map(([text, rule]) => [rule, text]);
 }

@@ -1,7 +1,7 @@
 import type { Page } from 'playwright-core';
 import { describe, expect, test } from 'vitest';
 import { findContrastProblems } from './contrast.ts';
-import { pauseTimers } from './open-page.ts';
+import { pauseTimers, showInternalNames } from './open-page.ts';
 import { usePageFixture } from './page-of-nodes.ts';
 import { ScriptedNode } from './scripted-node.ts';
 
@@ -10,6 +10,8 @@ const { nodeAt, open, sharePage } = usePageFixture(async () => [
 ]);
 
 async function expectContrast(page: Page, background: string): Promise<void> {
+  await showInternalNames(page);
+  await page.locator('summary:visible', { hasText: /^member / }).click();
   await page.evaluate('Promise.all(document.getAnimations().map(({ finished }) => finished))');
   expect(await findContrastProblems(page)).toEqual([]);
   expect(await page.evaluate('getComputedStyle(document.body).backgroundColor')).toBe(background);
@@ -64,11 +66,11 @@ describe('with the default settings', () => {
 
   test('every control is reachable with the Tab key and shows a focus outline', async () => {
     const page = await open();
-    const controlCount = Number(
-      await page.evaluate(`document.querySelectorAll(
-      'button:enabled, select, input:enabled, [tabindex="0"]').length -
-      document.querySelectorAll('#node').length`),
-    );
+    const controlCount = await page
+      .locator(':is(button:enabled, select, input:enabled, summary, [tabindex="0"]):visible')
+      .count();
+    // Earlier tests have moved the focus.
+    await page.locator('h1').click();
     const reached = new Set<string>();
     for (let count = 0; count < controlCount; count += 1) {
       await page.keyboard.press('Tab');

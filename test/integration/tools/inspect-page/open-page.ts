@@ -100,6 +100,10 @@ export async function pauseTimers(page: Page): Promise<void> {
   await page.clock.pauseAt(3_600_000);
 }
 
+export function showInternalNames(page: Page): Promise<void> {
+  return page.getByLabel('Show internal names').check();
+}
+
 /** Returns the rendered text of the matching elements. */
 export async function readText(page: Page, selector: string): Promise<string> {
   return (await page.locator(selector).allInnerTexts()).join('\n');

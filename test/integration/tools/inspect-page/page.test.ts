@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { awkwardTexts } from '../../../support/awkward-text.ts';
 import { degraded } from '../../../unit/cli/status-example.ts';
-import { pauseTimers, readText } from './open-page.ts';
+import { pauseTimers, readText, showInternalNames } from './open-page.ts';
 import { usePageFixture } from './page-of-nodes.ts';
 import { ScriptedNode } from './scripted-node.ts';
 
@@ -28,6 +28,11 @@ describe('a live node that is starting etcd', () => {
       'member.active.etcd.launching',
     ]);
     expect(await text('decision')).toMatch(/^S9\s*this node has data, and restarts from it/);
+    // A camel-case word, a dotted name or a path's name
+    const internalName = /[a-z][A-Z]|[a-z]\.[a-z]|restart-existing/;
+    expect(await readText(page, '#now, #past, footer')).not.toMatch(internalName);
+    await showInternalNames(page);
+    expect(await text('steps')).toMatch(internalName);
     expect(await text('summary')).toContain('restart-existing');
     expect(await text('tree')).toContain('Starts etcd in its own session');
     expect(await text('actors')).toMatch(/launch etcd\s*S9: /);
@@ -68,8 +73,12 @@ describe('a live node that is starting etcd', () => {
       page
         .locator('figure:visible')
         .evaluateAll((all) => all.map((one) => one.getAttribute('data-picture')));
-    expect(await visibleDiagrams()).toEqual(expect.arrayContaining(['node', 'member', 'backup']));
-    expect(await visibleDiagrams()).not.toContain('join');
+    expect(await visibleDiagrams()).toEqual(['node']);
+    const folded = await page.locator('summary:visible strong').allTextContents();
+    expect(folded).toEqual(expect.arrayContaining(['member', 'backup']));
+    expect(folded).not.toContain('join');
+    await page.locator('summary:visible', { hasText: /^backup / }).click();
+    expect(await visibleDiagrams()).toEqual(['node', 'backup']);
     await page.getByRole('combobox', { name: 'Diagram' }).selectOption({ label: 'join' });
     expect(await visibleDiagrams()).toEqual(['join']);
   });
@@ -91,6 +100,7 @@ describe('the live node', () => {
 
   test('highlights and announces each transition', async () => {
     const page = await open();
+    await page.locator('summary:visible', { hasText: /^member / }).click();
     await pauseTimers(page);
     nodeAt(0).becomeHealthy();
     const member = page.locator('figure[data-picture="member"]');
@@ -105,7 +115,7 @@ describe('the live node', () => {
     );
     expect(animations).toEqual(expect.arrayContaining(['travel', 'settle']));
     await member.locator('g.node.active[data-state="member.active.etcd.up.healthy"]').waitFor();
-    await expect.poll(() => text('announcer')).toContain('member, etcd, up, healthy');
+    await expect.poll(() => text('announcer')).toContain('answers its probes');
     expect(await text('members')).toMatch(/a\s+leader\s+healthy\s+0\s+900\s+4\.0 KiB/);
     expect(await text('peers')).toMatch(/b\s+alive\s+running/);
     await page.clock.resume();
@@ -125,6 +135,24 @@ describe('the live node', () => {
     expect(await text('glance')).toMatch(/^Cluster c1 — healthy \(3 of 3 voters healthy\)/);
     expect(await text('lines')).toMatch(/Safe to stop a member\s+Yes: /);
     nodeAt(0).loseQuorum();
+    await expect.poll(health).toBe('down');
+
+    const { node, etcd } = await nodeAt(0).ask({ signal: new AbortController().signal });
+    const restoring = { node: { ...node, state: 'active.restoringFromSnapshot.installing' } };
+    nodeAt(0).statusChanges = { ...restoring, waitingFor: null };
+    await expect.poll(health).toBe('restoring');
+    expect(await text('glance')).toMatch(/^A restore is in progress/);
+    expect(await page.locator('#lines .is-bad').count()).toBe(0);
+    nodeAt(0).statusChanges = {};
+    await expect.poll(health).toBe('down');
+    nodeAt(0).statusChanges = {
+      node: { ...node, state: 'active.deciding.surveying', path: 'restore-from-snapshot' },
+      etcd: { ...etcd, state: 'unhealthy' },
+      waitingFor: null,
+    };
+    await expect.poll(health).toBe('restoring');
+    const waitingFor = { rule: null, sentence: 'a step of the restore failed', command: null };
+    nodeAt(0).statusChanges = { ...restoring, waitingFor };
     await expect.poll(health).toBe('down');
     expect(opened().complaints).toEqual([]);
   });
@@ -176,7 +204,7 @@ describe('the live node', () => {
         type: 'etcd.exited',
         reason: { kind: 'port-taken', sentence: 'port 2380 is taken' },
       });
-    await open();
+    await showInternalNames(await open());
     const secondsLeft = async () =>
       Number(/hang timeout[\s\S]*in ([\d.]+) s/.exec(await text('timers'))?.[1]);
     const before = await secondsLeft();
@@ -198,7 +226,7 @@ describe('the recent history', () => {
     await page.keyboard.press('Home');
     await page.getByText('Past step').waitFor();
     expect(await activeIn('node')).toEqual(['node.preparing']);
-    expect(await slider.getAttribute('aria-valuetext')).toMatch(/start · step 1 of \d+.*preparing/);
+    expect(await slider.getAttribute('aria-valuetext')).toMatch(/step 1 of \d+ · .* · [A-Z]/);
     await page.keyboard.press('ArrowRight');
     await expect
       .poll(() => activeIn('member', 'member.active.etcd'))
@@ -213,6 +241,7 @@ describe('the recent history', () => {
 
   test('lists steps that the user can jump to', async () => {
     const page = await open();
+    await showInternalNames(page);
     await page.getByRole('button', { name: /done: prepare/ }).click();
     expect(await readText(page, '#steps [aria-current="step"]')).toContain('S9');
     expect(await activeIn('member', 'member.active.etcd')).toEqual([

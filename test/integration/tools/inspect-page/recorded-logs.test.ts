@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { gzipSync } from 'node:zlib';
 import { beforeEach, expect, test } from 'vitest';
 import { encodeBundle } from '../../../../src/cli/bundle/write-bundle.ts';
-import { readText } from './open-page.ts';
+import { readText, showInternalNames } from './open-page.ts';
 import { usePageFixture } from './page-of-nodes.ts';
 import { ScriptedNode } from './scripted-node.ts';
 
@@ -52,10 +52,11 @@ test('a dropped log can be browsed, with the node’s view at each step', async 
   await drop(await logOf(1));
   await page.getByText('Recorded log', { exact: true }).waitFor();
   expect(await text('h1')).toBe('e2d b');
+  await showInternalNames(page);
   expect(await text('#tree')).toContain('lost');
   expect(await text('#peers')).toMatch(/c\s+alive\s+running/);
   expect(await text('#members')).toMatch(/c\s+learner\s+healthy\s+600/);
-  await page.keyboard.press('Home');
+  await page.getByRole('slider').press('Home');
   expect(await text('#tree')).toMatch(/preparing/);
   expect(await text('#actors')).toMatch(/prepare\s*S18: /);
   await page.getByRole('button', { name: 'Back to live' }).click();
