@@ -5,7 +5,7 @@ import { parseArgs } from 'node:util';
 import { preview } from 'vite';
 import { build } from 'vitepress';
 import { checkLinks } from './check-links.ts';
-import { findUnlistedPages, pagesIn, readNavigation } from './navigation.ts';
+import { findUnlistedPages, firstPage, pagesIn, readNavigation } from './navigation.ts';
 import { type Site, sitePathOf, withOwner } from './site.ts';
 
 const usage =
@@ -42,6 +42,11 @@ function siteOf(flags: ReturnType<typeof readFlags>): Site {
   return { source, repository, ref: flags.ref, base, pages: pagesIn(readNavigation(source)) };
 }
 
+/** Keeps only the introduction, because the tables after it become the sidebar. */
+function asHomePage(markdown: string): string {
+  return `---\nlayout: home\n---\n\n${markdown.split(/^## /m)[0]}`;
+}
+
 /** VitePress reads one directory, so this copies the pages and images into one. */
 function collect(site: Site, images: Iterable<string>): void {
   const directory = join(tools, 'dist/pages');
@@ -49,7 +54,8 @@ function collect(site: Site, images: Iterable<string>): void {
   for (const page of site.pages) {
     const copy = join(directory, sitePathOf(page));
     mkdirSync(dirname(copy), { recursive: true });
-    writeFileSync(copy, withOwner(readFileSync(join(site.source, page), 'utf8'), site.repository));
+    const text = withOwner(readFileSync(join(site.source, page), 'utf8'), site.repository);
+    writeFileSync(copy, page === firstPage ? asHomePage(text) : text);
   }
   for (const image of images) {
     cpSync(join(site.source, image), join(directory, 'public', sitePathOf(image)));

@@ -8,7 +8,6 @@ const likeRealServers =
 const likeUndoTest = 'test/integration/cluster/restore/undo.test.ts does the same';
 const byCopyTest = 'test/pods/chart-copy.test.ts runs it';
 const byOutageTest = 'test/pods/chart-outages.test.ts runs it';
-const repeatsGuide = 'repeats a command of a guide, as the last test checks';
 
 /** The last test in each *-page.test.ts of test/pods checks that it has run these blocks. */
 const pagesRunInPods =
@@ -19,7 +18,6 @@ const exempt: Readonly<Record<string, string>> = {
   'CONTRIBUTING.md: Get started': 'installs packages and runs the tests',
   'README.md: Quick start': 'installs packages and runs the tests',
   'README.md: Quick start, 2': 'test/integration/packaging/npm-package.test.ts does the same',
-  'docs/README.md: Back up the etcd that you have': repeatsGuide,
   'docs/restore/kubeadm-and-k3s.md: k3s and RKE2': 'needs k3s',
   'docs/backup/replica.md: Check the replica': likeCopyTest,
   'docs/backup/replica.md: Keep a second copy of the backups':
@@ -150,15 +148,4 @@ test('the shell lines of every page are run by a test, or exempted for a reason'
   expect(locations.filter((location) => !isRun(location) && !(location in exempt))).toEqual([]);
   const isStaleExemption = (location: string) => !locations.includes(location) || isRun(location);
   expect(Object.keys(exempt).filter(isStaleExemption)).toEqual([]);
-});
-
-test('the first pages repeat the commands of the guides unchanged', () => {
-  const blocks = docsShellBlocks();
-  const inGuides = [...blocks]
-    .filter(([location]) => !/^(docs\/)?README\.md: /.test(location))
-    .map(([, code]) => code);
-  const repeats = Object.keys(exempt).filter((location) => exempt[location] === repeatsGuide);
-  const isChanged = (location: string) =>
-    !inGuides.some((code) => code.startsWith(blocks.get(location) ?? location));
-  expect(repeats.filter(isChanged)).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** Records the transcripts of the README and the manual's first page from real runs. */
+/** Records the README's transcript from a real run. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -12,14 +12,15 @@ process.on('exit', () => cleanUp?.());
 const { ControlPlane } = await import('../support/kubernetes/control-plane.ts');
 const { testedE2d } = await import('../support/test-node.ts');
 
-/** Returns a command and all that it prints. The flags in `connection` are not shown. */
-async function record(command: string, connection: readonly string[] = []): Promise<string> {
-  const args = ['-c', 'exec "$@" 2>&1', 'sh', ...testedE2d, ...command.split(' '), ...connection];
-  const { stdout } = await promisify(execFile)('sh', args, { timeout: 180_000 });
+/** Returns a command and all that it prints, as if it ran in the directory of `e2d backup`. */
+async function record(command: string, stateDir: string): Promise<string> {
+  const args = ['-c', 'exec "$@" 2>&1', 'sh', ...testedE2d, ...command.split(' ')];
+  const env = { ...process.env, E2D_STATE_DIR: stateDir };
+  const { stdout } = await promisify(execFile)('sh', args, { env, timeout: 180_000 });
   return `$ e2d ${command}\n${stdout.trimEnd()}\n`;
 }
 
-async function restoreNamespace(): Promise<string> {
+async function undoNamespaceDeletion(): Promise<string> {
   const plane = new ControlPlane({ hasPlainEtcd: true });
   const { api } = plane;
   const namespace = '/api/v1/namespaces/shop';
@@ -28,36 +29,26 @@ async function restoreNamespace(): Promise<string> {
   try {
     await plane.start();
     await plane.createNamespace('shop');
-    await api.apply(prices);
+    const since = (await api.apply(prices)).metadata.resourceVersion;
     await api.delete(namespace);
     await plane.waitUntil('the namespace is gone', async () => !(await api.get(namespace)));
     await plane.isBackedUp();
-    const connection = [...plane.storeFlags, ...plane.etcdFlags];
-    const text = await record('snapshot restore-keys --namespace shop --yes', connection);
+    const list = await record(`undo --since ${since}`, plane.backupStateDir);
+    const [, id] = /^(\S+) .* deleted namespaces\/shop/m.exec(list) ?? [];
+    assert(id, `The deletion is not listed:\n${list}`);
+    const undo = await record(`undo ${id} --yes`, plane.backupStateDir);
     await plane.waitUntil('the ConfigMap is back', () => api.get(prices));
-    return text;
+    return list + undo;
   } finally {
     await plane.destroy();
   }
 }
 
-/** Keeps the steps and their results, and leaves out the messages of each node. */
-async function loseDisk(): Promise<string> {
-  const text = await record('playground --script lost-disk');
-  return text.replace(/^ {3}Expected: .*\n( {6}.*\n)*/gm, '   ...\n');
-}
-
-const transcripts: Record<string, string> = {
-  namespace: await restoreNamespace(),
-  'lost-disk': await loseDisk(),
-};
-const block = /(?<=npm run transcripts: ([\w-]+) -->\n\n```console\n).*?(?=```)/gs;
-for (const page of ['README.md', 'docs/README.md']) {
-  const names = [];
-  const text = readProjectFile(page).replace(block, (_, name) => {
-    names.push(name);
-    return transcripts[name];
-  });
-  assert.deepEqual(names, Object.keys(transcripts), `${page} must have each transcript once.`);
-  writeFileSync(projectDirectory + page, text);
-}
+const block = /(?<=npm run transcripts -->\n\n```console\n).*?(?=```)/s;
+const readme = readProjectFile('README.md');
+assert.match(readme, block);
+const transcript = await undoNamespaceDeletion();
+writeFileSync(
+  `${projectDirectory}README.md`,
+  readme.replace(block, () => transcript),
+);

@@ -43,6 +43,7 @@ export default defineConfig({
   },
   themeConfig: {
     nav: [
+      { text: 'Manual', link: '/install' },
       { text: `Built from ${shortRef}`, link: `${site.repository}/tree/${site.ref}` },
       { text: 'Repository', link: site.repository },
     ],

@@ -124,6 +124,18 @@ function section(output: string, name: string): string {
   return new RegExp(`<${name}>(.*)</${name}>`, 's').exec(output)?.[1] ?? '';
 }
 
+/** Pastes the README's demo, with the local node in place of the one of `npm start`. */
+function readmeDemo(): string {
+  const lines = printed('README.md: Break something, and undo it')
+    .replace('http://127.0.0.1:2379', 'https://10.0.0.4:2379')
+    // `kill` would stop only the subshell of the machine's function.
+    .replace(/^e2d backup/m, 'node "$main" backup')
+    // A busy machine may need longer than the fixed pause.
+    .replace('sleep 10', 'until e2d undo --prefix /demo/ | grep deleted; do sleep 1; done');
+  const setUp = 'mkdir demo; cd demo; unset E2D_SNAPSHOT_{BACKUP_URL,ENCRYPTION_KEY_FILE}';
+  return `(${setUp}\n${lines}wait $! || true)`;
+}
+
 /** Follows the pages of `e2d backup`. To it, the local node is an etcd like any other. */
 function backupPages(): string {
   const stateDir = '/var/lib/e2d-backup';
@@ -163,6 +175,7 @@ function backupPages(): string {
       printed('docs/backup/any-etcd.md: Try it in a terminal'),
     ].map((block) => whileBackingUp(block, 'e2d status --wait')),
     "{ e2d status || true; } 2>&1 | grep 'systemctl start e2d-backup'",
+    readmeDemo(),
     whileBackingUp(
       'unset ETCDCTL_CERT ETCDCTL_KEY\ne2d backup',
       printMetrics('no-certificate', '^e2d_needs_operator 1', '"needsOperator":true'),
@@ -296,6 +309,7 @@ describe.skipIf(partitionBlocker() !== null)(
       ]);
       expect(output).toContain('e2d_up');
       expect(output).toMatch(/^\/app\/settings\nkept$/m);
+      expect(output).toContain('/demo/coffee\n4\n/demo/tea\n3\n');
       expect(output).toContain('Check --client-cert');
       expect(output).not.toContain('SSL routines');
       expectAlerts(section(output, 'healthy'), []);

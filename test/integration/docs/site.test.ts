@@ -182,13 +182,13 @@ describe('the site', () => {
     expect(broken).toEqual([]);
   });
 
-  test('offers three ways in, and a sidebar that leads to every page', async (context) => {
+  test('opens with a promise, and has a sidebar that leads to every page', async (context) => {
     const page = await open(context, '');
-    expect((await page.locator('main h2').allInnerTexts()).slice(0, 3)).toEqual([
-      expect.stringContaining('Back up the etcd that you have'),
-      expect.stringContaining('Run etcd in Kubernetes'),
-      expect.stringContaining('Run etcd on machines'),
-    ]);
+    const count = (selector: string) => page.locator(`.VPHome :is(${selector})`).count();
+    const counts = await Promise.all(['h1', 'li', 'img', 'h2, table, pre'].map(count));
+    expect(counts).toEqual([1, 3, 1, 0]);
+    await page.getByRole('link', { name: 'Get started' }).click();
+    await showsTitle(page, 'Tutorial');
     const builtFrom = page.getByRole('link', { name: 'Built from v1' });
     expect(await builtFrom.getAttribute('href')).toBe(`${repository}/tree/v1`);
     const sidebar = page.locator('.VPSidebar');
@@ -259,6 +259,9 @@ describe('the site', () => {
   test('has a menu on a phone, and wide tables and commands do not widen it', async (context) => {
     const page = await open(context, '', phone);
     const width = () => page.evaluate('document.documentElement.scrollWidth');
+    expect(await width()).toBe(phone.width);
+    await page.getByRole('link', { name: 'Get started' }).click();
+    await showsTitle(page, 'Tutorial');
     expect(await width()).toBe(phone.width);
     const flag = page.locator('main pre .flag', { hasText: '--snapshot-backup-url' });
     expect(await flag.evaluate((element) => element.getClientRects().length)).toBe(1);
