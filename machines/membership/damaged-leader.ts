@@ -1,4 +1,4 @@
-import type { Member } from '../facts.ts';
+import type { Member, Peer } from '../facts.ts';
 import { isNodeOfMember, leaderStatus, memberName } from '../quorum.ts';
 import type { Refusal } from '../rules.ts';
 import type { ClusterEvidence } from './evidence.ts';
@@ -18,8 +18,8 @@ export function replaceDamagedLeader({
   statuses,
   peers,
 }: Pick<ClusterEvidence, 'members' | 'statuses' | 'peers'>): LeaderChange | null {
-  const damaged = peers.filter((peer) => peer.isDamaged && isAliveOrSuspect(peer));
-  const intact = members.filter((member) => !damaged.some((peer) => isNodeOfMember(peer, member)));
+  const damaged = damagedInGossip(members, peers);
+  const intact = members.filter((member) => !damaged.includes(member));
   const answering = leaderStatus(statuses)?.memberId;
   const leaderId = answering ?? followedLeader({ members, statuses });
   const leader = members.find(({ id }) => id === leaderId);
@@ -30,4 +30,10 @@ export function replaceDamagedLeader({
     `a new member would copy the damaged data of the leader, ${memberName(leader)}, and e2d ` +
     'cannot transfer leadership. Make the client ports of the leader and an intact voter reachable';
   return { kind: 'refused', refusal: { rule: 'S38', sentence } };
+}
+
+/** Returns the members whose nodes announce that their data is damaged. */
+export function damagedInGossip(members: readonly Member[], peers: readonly Peer[]): Member[] {
+  const damaged = peers.filter((peer) => peer.isDamaged && isAliveOrSuspect(peer));
+  return members.filter((member) => damaged.some((peer) => isNodeOfMember(peer, member)));
 }

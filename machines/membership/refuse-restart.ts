@@ -1,7 +1,9 @@
-import type { MemberId } from '../facts.ts';
+import type { Member, MemberId } from '../facts.ts';
 import { problemOf, problemPhrases } from '../member-health.ts';
 import { healthyVoters, isNodeOfMember, learnersOf, memberName, votersOf } from '../quorum.ts';
 import type { Refusal } from '../rules.ts';
+import { quotedCommand } from '../suggested-command.ts';
+import { damagedInGossip } from './damaged-leader.ts';
 import type { ClusterEvidence } from './evidence.ts';
 import { refuseWithoutMajority } from './refuse-change.ts';
 import { refusePaused } from './refuse-paused.ts';
@@ -32,6 +34,33 @@ export function refuseRestart(evidence: ClusterEvidence, trust = unchangedTrust)
     refuseWithoutMajority(evidence) ??
     refuseSecondUnavailable(evidence, trust) ??
     trust.refusal
+  );
+}
+
+/**
+ * S38: with a damaged member, a restart leaves too few intact ones, may make it the leader, or may
+ * be its last. A restart that lets a rejected voter back in goes ahead, because the replacement
+ * waits for that voter (S28).
+ */
+export function refuseWhileDamaged(
+  { members, statuses, peers }: ClusterEvidence,
+  { newlyTrusted }: TrustReport,
+  knownDamaged: readonly Member[],
+): Refusal | null {
+  const [damaged] = [...knownDamaged, ...damagedInGossip(members, peers)];
+  if (damaged === undefined) return null;
+  const healthy = healthyVoters(members, statuses);
+  if (newlyTrusted.some((id) => !healthy.some((voter) => voter.id === id))) return null;
+  const name = memberName(damaged);
+  return { rule: 'S38', sentence: `the data of ${name} is damaged. ${damageRemedy(name)}` };
+}
+
+/** S28: a new member may need the very settings that wait, so the damaged one can also just leave. */
+export function damageRemedy(name: string): string {
+  const command = (verb: string) => quotedCommand('node', verb, name);
+  return (
+    `Run ${command('replace')}. If it cannot rejoin before the restarts, run ${command('leave')}, ` +
+    `and ${command('return')} after them`
   );
 }
 

@@ -1,5 +1,6 @@
 import type { Member, MembersObservation } from '../facts.ts';
 import { whyNoAddition } from '../membership/refuse-hazard.ts';
+import { damageRemedy } from '../membership/refuse-restart.ts';
 import { healthyVoters, isLoopbackPeerUrl, leaderStatus, memberName, votersOf } from '../quorum.ts';
 import { quotedCommand } from '../suggested-command.ts';
 import { blocker, type Finding, warning } from './finding.ts';
@@ -82,24 +83,21 @@ export function checkLeaderData(
   ];
 }
 
-/** S38: only warns, because a resize may be how the damaged member leaves. */
-export function checkResizeData(damagedNames: readonly string[] = []): readonly Finding[] {
-  return damagedNames.map((name) =>
-    warning(
-      `The data of ${name} is damaged. A resize may remove intact members, or copy the damage (S38).`,
-      `Run ${quotedCommand('node', 'replace', name)} first. To shrink, you can instead name intact members with --keep.`,
-    ),
-  );
-}
-
-/** S28, S38: only warns, because the member's replacement may need the new settings. */
-export function checkRestartData(damagedNames: readonly string[] = []): readonly Finding[] {
-  return damagedNames.map((name) =>
-    warning(
-      `The data of ${name} is damaged. It may become the leader, or fail to start again (S38).`,
-      `Run ${quotedCommand('node', 'replace', name)} first.`,
-    ),
-  );
+/** S38: only warns. A resize may be how the member leaves, and restarts wait until it has left. */
+export function checkDamage(
+  request: 'resize' | 'restart',
+  damagedNames: readonly string[] = [],
+): readonly Finding[] {
+  return damagedNames.map((name) => {
+    const [effect, remedy] =
+      request === 'restart'
+        ? ['No member restarts until it is replaced', damageRemedy(name)]
+        : [
+            'A resize may remove intact members, or copy the damage',
+            `Run ${quotedCommand('node', 'replace', name)} first. To shrink, you can instead name intact members with --keep`,
+          ];
+    return warning(`The data of ${name} is damaged. ${effect} (S38).`, `${remedy}.`);
+  });
 }
 
 /** S38: the cluster chooses who leaves without knowing of damage, so `keep` must exclude it. */

@@ -30,6 +30,16 @@ export const disputeGuards: readonly Guard[] = [
     },
   },
   {
+    id: 'S38-restart',
+    rule: 'S38',
+    guard: 'no member gets the restart lock while one is damaged',
+    prevents: 'The damaged member becomes the leader, or quorum depends on it.',
+    file: 'src/cluster/rolling-restart/restart-lock.ts',
+    find: ' ?? refuseWhileDamaged(evidence, trust, damaged)',
+    without: '',
+    caughtBy: { file: 'test/unit/tools/simulation/silent-damage.test.ts', test: 'restarts wait' },
+  },
+  {
     id: 'S38-shrink',
     rule: 'S38',
     guard: 'a shrink that could keep a damaged member is refused',

@@ -2,6 +2,7 @@ import { runThere } from '../../../machines/advice/wording.ts';
 import type { EtcdSettings } from '../../../machines/desired-state.ts';
 import type { ClusterRecord, Member } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/phrases.ts';
+import { checkDamage } from '../../../machines/preflight/membership.ts';
 import { marginDuringRestart } from '../../../machines/preflight/quorum-margin.ts';
 import { leaderStatus, memberName, votersOf } from '../../../machines/quorum.ts';
 import {
@@ -128,7 +129,8 @@ async function readRestartProgress(
     if (record.wantedSettings === undefined) return { isDone: true };
   }
   const report = await askAgain();
-  const waiting = { isDone: false, report, missing: unmanagedMember(report) };
+  const [damage = null] = checkDamage('restart', report?.snapshots?.health?.damagedMembers);
+  const waiting = { isDone: false, report, missing: unmanagedMember(report) ?? damage };
   const { restarts } = report?.cluster ?? {};
   if (restarts === undefined || restarts.edition < edition) return waiting;
   if (restarts.refusedBy.length > 0) throw settingsRefusedError(restarts);

@@ -1,6 +1,7 @@
 import type { NodeEffects } from '../../../machines/effects.ts';
 import type { RestartLockOutcome } from '../../../machines/rolling-restart/effects.ts';
 import { cancelDowngrade, lowerStorage } from '../../adapters/etcd/client/downgrade.ts';
+import type { SnapshotHost } from '../backup/host.ts';
 import type { CertificateHost, CertificateManager } from '../certificates/host.ts';
 import type { DiskHost } from '../disk/host.ts';
 import type { EtcdHost } from '../local-member/host.ts';
@@ -14,9 +15,11 @@ import type { NodeResources } from '../shared/resources.ts';
 import { checkFetched, restartGate } from './preflight/before-restart.ts';
 import { acquireRestartLock, releaseRestartLock } from './restart-lock.ts';
 
-export function rollingRestartEffects(
-  resources: NodeResources<EtcdHost & LockHost & CertificateHost & Pick<DiskHost, 'disk'>>,
-) {
+type RestartResources = NodeResources<
+  EtcdHost & LockHost & CertificateHost & Pick<DiskHost, 'disk'> & SnapshotHost
+>;
+
+export function rollingRestartEffects(resources: RestartResources) {
   const { host, own, clock } = resources;
   const blockerOf = restartGate(resources);
   return {
@@ -55,13 +58,18 @@ export function rollingRestartEffects(
 
 /** Uses only the local etcd, so a node that cannot reach it does not get the lock. */
 async function takeRestartLock(
-  resources: NodeResources<EtcdHost & LockHost & CertificateHost & Pick<DiskHost, 'disk'>>,
+  resources: RestartResources,
   request: NodeEffects['takeTurn']['input'],
   signal: AbortSignal,
 ): Promise<RestartLockOutcome> {
-  const { certificates, disk } = resources.host;
+  const { certificates, disk, snapshots } = resources.host;
   const deps = lockDeps(resources, request, { endpoint: resources.own, signal });
   const examineTrust: CertificateManager['examineTrust'] = async (members, probeSignal) =>
     certificates?.examineTrust(members, probeSignal) ?? { refusal: null, newlyTrusted: [] };
-  return acquireRestartLock({ ...deps, examineTrust, databaseBytes: disk?.databaseBytes?.() });
+  return acquireRestartLock({
+    ...deps,
+    examineTrust,
+    damagedAmong: (members) => snapshots?.damagedAmong(members, resources.belonging) ?? [],
+    databaseBytes: disk?.databaseBytes?.(),
+  });
 }

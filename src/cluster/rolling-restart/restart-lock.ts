@@ -1,6 +1,10 @@
 import { loadingMs } from '../../../machines/database-time.ts';
 import type { Member } from '../../../machines/facts.ts';
-import { refuseRestart, type TrustReport } from '../../../machines/membership/refuse-restart.ts';
+import {
+  refuseRestart,
+  refuseWhileDamaged,
+  type TrustReport,
+} from '../../../machines/membership/refuse-restart.ts';
 import type { RestartLockOutcome } from '../../../machines/rolling-restart/effects.ts';
 import type { Refusal } from '../../../machines/rules.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
@@ -32,6 +36,8 @@ export const restartLockUnavailable: Refusal = {
 export interface RestartLockDeps extends MembershipDeps {
   /** Checks with the members whether this node could talk to them after its restart. */
   readonly examineTrust: (members: readonly Member[], signal: AbortSignal) => Promise<TrustReport>;
+  /** S38: returns the members that this node's backup store reports as damaged. */
+  readonly damagedAmong?: (members: readonly Member[]) => readonly Member[];
   /** S23: the lock must outlast the loading of the database, or a new version is not watched. */
   readonly databaseBytes?: number | undefined;
 }
@@ -88,7 +94,8 @@ async function findRestartBlocker(
     // A member that is being defragmented reports its status, but serves no reads.
     await Promise.all([...found.values()].map((one) => one.serializableRead(bounds)));
     const trust = await deps.examineTrust(evidence.members, bounds.signal);
-    const refusal = refuseRestart(evidence, trust);
+    const damaged = deps.damagedAmong?.(evidence.members) ?? [];
+    const refusal = refuseRestart(evidence, trust) ?? refuseWhileDamaged(evidence, trust, damaged);
     return refusal && { kind: 'refused', refusal };
   } catch (problem) {
     return { kind: 'failed', fault: plainErrorOf(problem) };

@@ -2,10 +2,9 @@ import type { ClusterDesiredState } from '../../../../machines/desired-state.ts'
 import { checkAlarms } from '../../../../machines/preflight/alarms.ts';
 import { type Finding, warning } from '../../../../machines/preflight/finding.ts';
 import {
+  checkDamage,
   checkDispute,
   checkResize,
-  checkResizeData,
-  checkRestartData,
 } from '../../../../machines/preflight/membership.ts';
 import { checkQuorumMargin } from '../../../../machines/preflight/quorum-margin.ts';
 import { checkHazards, launchSteps } from '../../../../machines/preflight/versions.ts';
@@ -40,7 +39,7 @@ export async function checkRestarts(
   return [
     ...(await probeAlarms(deps)),
     ...margin.map(asDelayWarning),
-    ...checkRestartData(deps.report?.snapshots?.health?.damagedMembers),
+    ...checkDamage('restart', deps.report?.snapshots?.health?.damagedMembers),
     ...nodeFindings,
     ...flagProblems(new Map(Object.entries(flags)), null),
     ...(isNewVersion ? checkHazards(version) : []),
@@ -71,7 +70,7 @@ export async function checkSize(
     ...(await probeAlarms(deps)),
     ...checkResize(size, observation),
     ...checkDispute(deps.report?.snapshots?.health?.isDisputed),
-    ...checkResizeData(deps.report?.snapshots?.health?.damagedMembers),
+    ...checkDamage('resize', deps.report?.snapshots?.health?.damagedMembers),
   ];
 }
 

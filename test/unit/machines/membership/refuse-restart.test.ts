@@ -1,6 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import type { ClusterEvidence } from '../../../../machines/membership/evidence.ts';
-import { refuseRestart } from '../../../../machines/membership/refuse-restart.ts';
+import {
+  refuseRestart,
+  refuseWhileDamaged,
+} from '../../../../machines/membership/refuse-restart.ts';
 import { evidence, member, peer, status, statuses } from '../../../support/builders.ts';
 
 const healthy: Partial<ClusterEvidence> = {
@@ -75,4 +78,14 @@ describe('a member is not restarted', () => {
   ])('%s', (_, changes, rule, sentence) => {
     expect(refusalFor(changes)).toMatchObject({ rule, sentence: expect.stringMatching(sentence) });
   });
+});
+
+test('S28, S38: damage blocks a restart, unless that restart lets a rejected voter back in', () => {
+  const peers = [peer('b', { isDamaged: true }), peer('c')];
+  const refusalWith = (changes: Partial<ClusterEvidence>, newlyTrusted: readonly string[] = []) =>
+    refuseWhileDamaged(evidence({ ...healthy, ...changes }), { refusal: null, newlyTrusted }, []);
+  expect(refusalWith({})).toBeNull();
+  expect(refusalWith({ peers })?.sentence).toContain('"e2d node replace b"');
+  expect(refusalWith({ peers }, ['mc'])?.rule).toBe('S38');
+  expect(refusalWith({ peers, statuses: statuses('a', 'b') }, ['mc'])).toBeNull();
 });

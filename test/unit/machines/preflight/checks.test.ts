@@ -4,12 +4,12 @@ import { checkAlarms } from '../../../../machines/preflight/alarms.ts';
 import { checkDiskSpace } from '../../../../machines/preflight/disk-space.ts';
 import { blocker, type Finding, warning } from '../../../../machines/preflight/finding.ts';
 import {
+  checkDamage,
   checkDeparture,
   checkDispute,
   checkKept,
   checkLeaderData,
   checkResize,
-  checkResizeData,
   checkShrinkData,
 } from '../../../../machines/preflight/membership.ts';
 import {
@@ -130,8 +130,8 @@ describe('S27: preflight checks', () => {
     const health = { voters: 3, healthy: 3, hasDifferingData: false, members: [] };
     expect(safeToStopOneOf(health).safe).toBe(true);
     expect(safeToStopOneOf({ ...health, damagedNames: ['b'] }).safe).toBe(false);
-    expect(severities(checkResizeData(['b']))).toBe('warning');
-    expect(checkResizeData()).toEqual([]);
+    expect(severities(checkDamage('resize', ['b']))).toBe('warning');
+    expect(checkDamage('resize')).toEqual([]);
   });
 
   test('S38: a dispute makes a stop unsafe, and warns before a change of members', () => {

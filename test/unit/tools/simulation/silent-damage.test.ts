@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { storeDepartureRequest } from '../../../../src/adapters/etcd/e2d-keys/cluster-requests.ts';
 import { followControl } from '../../../../src/cluster/control-files/follow-control.ts';
 import { changeLogWritersIn } from '../../../../src/tools/simulation/change-faults.ts';
 import {
@@ -7,6 +8,7 @@ import {
 } from '../../../../src/tools/simulation/checkers/damaged-members.ts';
 import { damagedSnapshots } from '../../../../src/tools/simulation/checkers/hidden-damage.ts';
 import { keyspaceOnDisk } from '../../../../src/tools/simulation/etcd/keyspace-stream.ts';
+import { statusOf } from '../../../../src/tools/simulation/status-of.ts';
 import { clientOf, memberIdOf, resultOf, storeOf } from './checkers/run-world.ts';
 import { historyWorld } from './history-world.ts';
 
@@ -57,6 +59,27 @@ test('S38: the backup continues without a damaged writer, which every node names
   expect(accused).toEqual([memberIdOf(damaged)]);
   expect([damagedSnapshots(storeOf(world)), world.removals]).toEqual([[], []]);
   expect([await loseDisks(), said()]).toEqual([{ balance: '1000', later: '1' }, []]);
+});
+
+test.each([
+  ['is replaced', { mayReturn: true }, 3],
+  ['leaves', {}, 2],
+] as const)('S28, S38: restarts wait until the damaged member %s', async (_, how, voters) => {
+  const { run, world, damaged, save, strike, until } = await damagedWorld(3);
+  await save();
+  await run.pass(70_000);
+  const pids = world.etcdPids.join();
+  strike('settings-ordered', 0.5);
+  await run.pass(15_000);
+  expect(world.etcdPids.join()).toBe(pids);
+  const obstacles = world.machines.map((one) => statusOf(one)?.cluster.restarts?.obstacle);
+  expect(obstacles.join()).toContain(`e2d node replace ${damaged.name}`);
+  const intact = world.machines.find((one) => one !== damaged) ?? expect.unreachable();
+  const member = { id: memberIdOf(damaged), name: damaged.name, ...how };
+  const request = { by: 'ann', member, at: new Date(0) };
+  await resultOf(run, storeDepartureRequest(clientOf(world, intact), request, {}), 1_000);
+  await until(() => statusOf(intact)?.cluster.restarts === undefined);
+  expect(statusOf(intact)?.members).toHaveLength(voters);
 });
 
 test.each([
