@@ -2,6 +2,8 @@ import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { ClientHttp2Session } from 'node:http2';
 import { setTimeout as pause } from 'node:timers/promises';
+import protobuf from 'protobufjs';
+import { z } from 'zod';
 import { largest } from '../../machines/plain-data.ts';
 import { createEtcdEndpoint } from '../../src/adapters/etcd/client/create-endpoint.ts';
 import type { EtcdEndpoint } from '../../src/adapters/etcd/client/endpoint.ts';
@@ -10,12 +12,12 @@ import {
   grpcRequest,
   grpcResponse,
 } from '../../src/adapters/etcd/client/grpc-over-http2.ts';
-import { decodeMessage } from '../../src/adapters/etcd/client/messages.ts';
 import { type Field, message } from '../../src/adapters/etcd/data-dir/protobuf.ts';
 import { textOf } from '../../src/base/errors/e2d-error.ts';
 import { waitUntil } from '../../test/support/wait-until.ts';
 import { withinMs } from '../plain-cluster.ts';
 import { keyAt, newValue } from './database.ts';
+import { DropDetector } from './drop-detector.ts';
 import type { Figures } from './results.ts';
 import type { Side } from './side.ts';
 
@@ -26,6 +28,17 @@ const leaseSeconds = 20;
 const firstCompactionMs = 15_000;
 const compactionIntervalMs = 60_000;
 
+const responseType = protobuf
+  .parse(`
+    syntax = "proto3";
+    message Header { int64 revision = 3; uint64 raftTerm = 4; }
+    message TxnResponse { Header header = 1; }
+  `)
+  .root.lookupType('TxnResponse');
+const responseSchema = z.object({
+  header: z.object({ revision: z.number(), raftTerm: z.number() }),
+});
+
 /**
  * Starts writes at a fixed rate, without waiting for earlier ones, so a stall counts for every
  * write that it delays. Like etcd's Go client, it spreads them over the members that are up.
@@ -35,9 +48,10 @@ export class Load {
   readonly #sessions = new Map<EtcdEndpoint, ClientHttp2Session>();
   readonly #dial: (url: string) => ClientHttp2Session;
   readonly #down = new Set<EtcdEndpoint>();
-  readonly #writes: { revision: number; atMs: number; tookMs: number }[] = [];
+  readonly #writes: { revision: number; atMs: number; tookMs: number; wasDropped: boolean }[] = [];
+  readonly #detectors = new Map<EtcdEndpoint, DropDetector>();
   readonly #keyCount: number;
-  #lease: Promise<string | null> = Promise.resolve(null);
+  #leaseId: string | null = null;
   #timer: NodeJS.Timeout | undefined;
   #compactionTimer: NodeJS.Timeout | undefined;
   #compactions = 0;
@@ -79,8 +93,11 @@ export class Load {
     await waitUntil(() => this.#writes.length === this.#started, { what, withinMs });
     const times = this.#writes.map(({ tookMs }) => tookMs).sort((left, right) => left - right);
     const p99Ms = times[Math.floor(0.99 * times.length)] ?? 0;
+    const kept = this.#writes.filter(({ wasDropped }) => !wasDropped);
     return {
       writes: times.length,
+      droppedWrites: times.length - kept.length,
+      longestKeptMs: largest(kept.map(({ tookMs }) => tookMs)),
       compactions: this.#compactions,
       longestMs: largest(times),
       p99Ms,
@@ -117,23 +134,38 @@ export class Load {
 
   async #write(index: number): Promise<void> {
     const startedAtMs = performance.now();
-    if (index % writesPerLease === 0)
-      this.#lease = this.#send(index, (endpoint) => endpoint.grantLease(leaseSeconds));
+    if (index % writesPerLease === 0) void this.#grantLease(index);
     const isEvent = index % writesPerEvent === 0;
     const key = isEvent ? `/registry/events/event-${index}` : keyAt(randomInt(this.#keyCount));
-    let leaseId = isEvent ? await this.#lease : null;
-    const revision = await this.#send(index, (endpoint) => {
-      const putting = this.#put(endpoint, key, leaseId);
-      // The lease may have expired before a retry.
-      leaseId = null;
-      return putting;
+    let leaseId = isEvent ? this.#leaseId : null;
+    let wasDropped = false;
+    const revision = await this.#send(index, async (endpoint) => {
+      const detector = this.#detectors.get(endpoint) ?? new DropDetector();
+      this.#detectors.set(endpoint, detector);
+      const attempt = detector.begin();
+      try {
+        const header = await this.#put(endpoint, key, leaseId);
+        attempt.acknowledge(header.raftTerm);
+        return header.revision;
+      } catch (error) {
+        wasDropped ||= attempt.wasDropped();
+        // The lease may expire before the retry.
+        leaseId = null;
+        throw error;
+      }
     });
     const atMs = performance.now();
-    if (revision !== null) this.#writes.push({ revision, atMs, tookMs: atMs - startedAtMs });
+    const tookMs = atMs - startedAtMs;
+    if (revision !== null) this.#writes.push({ revision, atMs, tookMs, wasDropped });
+  }
+
+  /** Writes use the previous lease meanwhile, or one dropped grant would make them all look slow. */
+  async #grantLease(index: number): Promise<void> {
+    this.#leaseId = await this.#send(index, (endpoint) => endpoint.grantLease(leaseSeconds));
   }
 
   /** The gRPC library would use more CPU than an etcd member, on the same cores. */
-  async #put(endpoint: EtcdEndpoint, key: string, leaseId: string | null): Promise<number> {
+  async #put(endpoint: EtcdEndpoint, key: string, leaseId: string | null) {
     const session = this.#sessions.get(endpoint) ?? this.#dial(endpoint.url);
     this.#sessions.set(endpoint, session);
     const put: readonly Field[] = [
@@ -142,8 +174,8 @@ export class Load {
       [3, BigInt(leaseId ?? 0)],
     ];
     const request = grpcRequest(session, 'KV/Txn', { message: message([2, [[2, put]]]) });
-    const { header } = decodeMessage('TxnResponse', await grpcResponse(request));
-    return header?.revision.toNumber() ?? 0;
+    const response = responseType.decode(await grpcResponse(request));
+    return responseSchema.parse(responseType.toObject(response, { longs: Number })).header;
   }
 
   /** Retries until the request succeeds. Null if the load is closed first. */

@@ -21,6 +21,8 @@ export const figureTitles = {
   downloadSeconds: 'Of the net time, download and decryption, s',
   defragmentationSeconds: 'Of the net time, compaction and defragmentation, s',
   longestMs: 'Longest write, ms',
+  longestKeptMs: 'Longest write that etcd did not drop, ms',
+  droppedWrites: 'Writes that etcd dropped at a change of leader',
   p99Ms: '99th percentile of writes, ms',
   writes: 'Writes',
   compactions: 'Compactions',

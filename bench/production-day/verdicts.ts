@@ -13,9 +13,9 @@ interface Goal extends Pick<Row, 'goal' | 'met'> {
   readonly against?: Result['phase'] | null;
 }
 
-const within = (times: number, plusMs = 0): Pick<Goal, 'goal' | 'met'> => ({
-  goal: `at most ${times} times${plusMs === 0 ? '' : `, plus ${plusMs} ms`}`,
-  met: (e2d, reference) => e2d <= times * reference + plusMs,
+const within = (times: number, plus = 0, unit = 'ms'): Pick<Goal, 'goal' | 'met'> => ({
+  goal: `at most ${times} times${plus === 0 ? '' : `, plus ${plus} ${unit}`}`,
+  met: (e2d, reference) => e2d <= times * reference + plus,
 });
 const under = (limit: number) => ({
   against: null,
@@ -32,7 +32,11 @@ const goals: readonly Goal[] = [
     against: 'snapshot',
     ...within(1.5, noiseMs),
   },
-  { phases: ['restart', 'lost-disk'], figure: 'longestMs', ...within(1, electionMs + noiseMs) },
+  { phases: ['restart'], figure: 'longestKeptMs', ...within(1, electionMs) },
+  { phases: ['restart'], figure: 'lagSeconds', ...under(15) },
+  { phases: ['lost-disk'], figure: 'longestMs', ...within(1, electionMs + noiseMs) },
+  { phases: ['lost-disk'], figure: 'seconds', ...within(1.5, 3, 's') },
+  { phases: ['total-loss'], figure: 'longestMs', against: 'snapshot', ...within(1.5) },
   { phases: ['lost-disk', 'total-loss'], figure: 'netSeconds', ...within(1.25) },
   { phases: phaseNames, figure: 'peakMb', ...under(400) },
 ];
