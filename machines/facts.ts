@@ -174,6 +174,8 @@ export interface Peer {
    * While the etcd settings are being changed: the hash of the settings that its etcd runs with.
    */
   readonly settingsMark?: string;
+  /** A hash of the CAs that its running etcd has loaded. Absent if they are unknown. */
+  readonly caMark?: string;
   /** The etcd version that was requested, or that keys will be copied for, once it is available. */
   readonly etcdFetched?: string;
   /** The hash of requested settings with which its etcd fails to start. */

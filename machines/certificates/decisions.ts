@@ -36,6 +36,11 @@ export function etcdHasOutdatedCas({ certificates: { reading } }: CertificateFac
   return reading.inEtcd !== reading.inFiles;
 }
 
+/** Returns the CAs that the running etcd has loaded, as a hash that is short enough for gossip. */
+export function caMarkOf({ certificates: { reading } }: CertificateFacts): string | undefined {
+  return reading?.inEtcd?.slice(0, 8);
+}
+
 /**
  * A rotation step changes several files that must match, so it waits for a restart. A renewal does
  * not wait: it keeps the key and the CA, and etcd cannot serve again with an expired certificate.
@@ -84,9 +89,10 @@ function withCertificateFacts(
 
 export function recordCertificates(
   context: CertificatesContext,
-  reading: CertificateReading,
+  { reading, atMs }: { readonly reading: CertificateReading; readonly atMs: number },
 ): CertificatesUpdate {
-  return withCertificateFacts(context, { reading });
+  const hasNewCas = reading.inFiles !== context.certificates.reading?.inFiles;
+  return withCertificateFacts(context, { reading, ...(hasNewCas && { casReadAtMs: atMs }) });
 }
 
 /** Marks this node's rotation step as done. The next reading shows what remains. */

@@ -30,6 +30,8 @@ export interface CertificateReading {
 export interface CertificateFacts {
   readonly certificates: {
     readonly reading: CertificateReading | null;
+    /** When this e2d first read the CAs that are in the files now. */
+    readonly casReadAtMs?: number;
     /** The last failure, until a renewal or a rotation step succeeds. */
     readonly fault: CertificateError | null;
     /** A rolling restart waits while files are being changed, but not while that is blocked. */

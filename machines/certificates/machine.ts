@@ -1,5 +1,5 @@
 import { type Chart, chartSetup, supervised } from '../runtime/chart-setup.ts';
-import { onObserverError, withError, withField } from '../runtime/params.ts';
+import { onObserverError, withError, withEvent } from '../runtime/params.ts';
 import {
   certificatesContext,
   forgetLoadedCas,
@@ -42,7 +42,7 @@ const active = chart.createStateConfig({
     input: null,
     onError: onObserverError,
   },
-  on: { 'certificates.read': { actions: withField('recordCertificates', 'reading') } },
+  on: { 'certificates.read': { actions: withEvent('recordCertificates') } },
   states: {
     watching: {
       description: 'Nothing is due, or the node has no certificates.',
@@ -82,7 +82,7 @@ const active = chart.createStateConfig({
       on: {
         'certificates.read': {
           target: 'watching',
-          actions: withField('recordCertificates', 'reading'),
+          actions: withEvent('recordCertificates'),
         },
       },
       after: { obstructionRetry: { target: 'watching' } },

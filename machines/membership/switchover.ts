@@ -56,15 +56,27 @@ export function decideSwitchover(
   );
 }
 
-/** Returns the healthy follower of this leader that has the most advanced log, if there is one. */
+/** Writes pause while the next leader catches up, so a preferred one may lag only by this much. */
+const preferredLagEntries = 500;
+
+/**
+ * Returns a healthy follower of this leader, if there is one: the first of `preferredNames` that has
+ * caught up, or else the one with the most advanced log.
+ */
 export function chooseNextLeader(
   { members, statuses }: MemberView,
   leaderId: MemberId,
+  preferredNames: readonly string[] = [],
 ): Member | undefined {
   const appliedIndex = ({ id }: Member) => statuses[id]?.raftAppliedIndex ?? 0;
-  return votersOf(members)
+  const followers = votersOf(members)
     .filter(({ id }) => id !== leaderId && statuses[id]?.leaderId === leaderId)
-    .toSorted((a, b) => appliedIndex(b) - appliedIndex(a))[0];
+    .toSorted((a, b) => appliedIndex(b) - appliedIndex(a));
+  const [best] = followers;
+  const preferred = preferredNames
+    .flatMap((name) => followers.filter((follower) => follower.name === name))
+    .find((one) => appliedIndex(best ?? one) - appliedIndex(one) <= preferredLagEntries);
+  return preferred ?? best;
 }
 
 /** Returns the leader that a majority of the voters report, or null. */

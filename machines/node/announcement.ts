@@ -1,5 +1,6 @@
 import type { StateValue } from 'xstate';
 import { snapshotsAreOurs } from '../backup/responsibility.ts';
+import { caMarkOf } from '../certificates/decisions.ts';
 import type { NodeContext } from '../context.ts';
 import { liveDataFillsQuota } from '../defrag/quota.ts';
 import type { MemberId, NodeStatus, Peer, PlanVote } from '../facts.ts';
@@ -67,6 +68,7 @@ export function announcementOf(snapshot: Announced): Announcement {
     uploadsSnapshot: flag(uploadsSnapshot(snapshot)),
     certificatesEnd: flag(context.certificates.reading?.needsCare),
     certificatesFail: flag(context.certificates.reading?.isUnusable),
+    caMark: caMarkOf(context),
     etcdCrashLoops: flag(isInCrashLoop(context)),
     isLockedOut: flag(isAccessDenied(context)),
     awaitsAuth: flag(owesInitialAuth(context)),

@@ -28,7 +28,7 @@ export const restartContext = defineContext({
     /** Identifies the request for which the current step began. */
     stepRequest: undefined as string | undefined,
   },
-  reads: [...settingsView, 'certificates', 'pid'],
+  reads: [...settingsView, 'certificates', 'pid', 'observedAtMs'],
 });
 
 export type RestartContext = ContextOf<typeof restartContext>;

@@ -1,5 +1,12 @@
-import { etcdHasOutdatedCas, renewalIsDue, rotationHasWork } from '../certificates/decisions.ts';
-import { isSettled, quorumIsHeld } from '../local-member/status.ts';
+import {
+  caMarkOf,
+  etcdHasOutdatedCas,
+  renewalIsDue,
+  rotationHasWork,
+} from '../certificates/decisions.ts';
+import { loadingMs } from '../database-time.ts';
+import { isSettled, ownStatus, quorumIsHeld } from '../local-member/status.ts';
+import { isNodeOfMember } from '../quorum.ts';
 import { backoffMs } from '../runtime/backoff.ts';
 import type { RestartContext } from './context.ts';
 import type { RestartLockOutcome } from './effects.ts';
@@ -24,7 +31,32 @@ export function certificatesGoFirst(context: RestartContext): boolean {
 
 /** etcd loads new CAs and cluster-wide settings only when it starts. */
 export function restartIsDue(context: RestartContext): boolean {
-  return isSettled(context) && (etcdHasOutdatedCas(context) || settingsAreDue(context));
+  if (!isSettled(context)) return false;
+  return (
+    (etcdHasOutdatedCas(context) && !followersLoadCasFirst(context)) || settingsAreDue(context)
+  );
+}
+
+/**
+ * The leader loads new CAs last, so that leadership moves only once. It waits for a limited time,
+ * because the followers' files may never change, and not at all if its own files have a problem.
+ */
+function followersLoadCasFirst(context: RestartContext): boolean {
+  const { certificates, identity, observation, observedAtMs, peers } = context;
+  const { reading, casReadAtMs = 0 } = certificates;
+  if (ownStatus(context)?.leaderId !== identity.memberId) return false;
+  if (reading?.refusesOthers || reading?.isUnusable) return false;
+  const followers = (observation?.members ?? []).filter(({ id }) => id !== identity.memberId);
+  const waitedMs = (observedAtMs ?? 0) - casReadAtMs;
+  if (waitedMs >= followers.length * restartDeadlineMs(context)) return false;
+  return peers
+    .filter(({ liveness, caMark }) => liveness === 'alive' && caMark === caMarkOf(context))
+    .some((peer) => followers.some((follower) => isNodeOfMember(peer, follower)));
+}
+
+/** How long a node waits for etcd to restart and serve again. */
+export function restartDeadlineMs({ probe }: RestartContext): number {
+  return 60_000 + loadingMs(probe?.databaseBytes);
 }
 
 /**

@@ -1,5 +1,4 @@
 import { snapshotBeforeChange } from '../backup/snapshot-inputs.ts';
-import { loadingMs } from '../database-time.ts';
 import { type Chart, chartSetup, supervised } from '../runtime/chart-setup.ts';
 import { withData, withError, withOutput } from '../runtime/params.ts';
 import { restartContext } from './context.ts';
@@ -16,6 +15,7 @@ import {
   lockIsNotNeeded,
   newVersionHasServed,
   noMemberIsNext,
+  restartDeadlineMs,
   restartedEtcdIsDown,
   restartedEtcdServes,
   restartIsDue,
@@ -84,8 +84,7 @@ const chart = chartSetup({
     /** The back-off after any denied or failed restart, whatever the restart is for. */
     certificateRetry: restartRetryMs,
     cutOffPause: 10_000,
-    /** How long this node waits for etcd to restart and serve again. */
-    turnDeadline: ({ probe }) => 60_000 + loadingMs(probe?.databaseBytes),
+    turnDeadline: restartDeadlineMs,
     trial: versionTrialMs,
   },
 });

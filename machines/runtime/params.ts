@@ -25,6 +25,12 @@ export function withField<const Type extends string, const Field extends string>
   return { type, params } as const;
 }
 
+/** Passes the whole event to a guard or an action. */
+export function withEvent<const Type extends string>(type: Type) {
+  const params = <Event>({ event }: { readonly event: Event }) => event;
+  return { type, params } as const;
+}
+
 /** Passes the data of a message to a guard or an action. */
 export function withData<const Type extends string>(type: Type) {
   return withField(type, 'data');

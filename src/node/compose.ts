@@ -3,6 +3,7 @@ import type { DataOwner } from '../../machines/disk-facts.ts';
 import type { Member } from '../../machines/facts.ts';
 import { affiliationOf } from '../../machines/lifecycle/foreign-nodes.ts';
 import { splitOf } from '../../machines/lifecycle/split.ts';
+import { withStoppedPeers } from '../../machines/membership/restarted-peers.ts';
 import { type Announcement, announcementOf } from '../../machines/node/announcement.ts';
 import type { NodeSettings } from '../../machines/node/settings.ts';
 import { isSameData } from '../../machines/plain-data.ts';
@@ -119,7 +120,11 @@ export function composeNode<HostType extends ReadOnlyHost>(
       resources.belonging = affiliationOf(snapshot.context);
       const { requiredSize } = snapshot.context.identity;
       if (requiredSize > 0) resources.requiredSize = requiredSize;
-      if (peers !== snapshot.context.peers) rememberMachines(resources.machines, snapshot);
+      if (peers !== snapshot.context.peers) {
+        const { stoppedPeers = [] } = resources;
+        resources.stoppedPeers = withStoppedPeers(stoppedPeers, snapshot.context.peers);
+        rememberMachines(resources.machines, snapshot);
+      }
       peers = snapshot.context.peers;
       resources.voters = votersOf(snapshot.context.observation?.members ?? []);
       ownEveryMs$.next(probeIntervalFor(config, ownProbeEveryMs(snapshot)));

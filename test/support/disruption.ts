@@ -9,21 +9,21 @@ import type { TestNode } from './test-node.ts';
 
 /**
  * Call this before a planned operation, on a cluster with `stableLeader`. The returned function
- * asserts that leadership changed only by a transfer, that e2d stopped no etcd while it was the
- * leader, and that no request failed. `bench/write-gap.ts` measures how long writes pause.
+ * asserts how often the leader changed, and only by a transfer, that e2d stopped no etcd while it
+ * was the leader, and that no request failed. `bench/write-gap.ts` measures how long writes pause.
  */
 export async function watchForDisruption(cluster: TestCluster, writer: ContinuousWriter) {
   const firstTerm = await raftTermOf(cluster);
   const failedBefore = writer.failedRequests.length;
 
-  return async (expected: { readonly leadership: 'transferred' | 'kept' }): Promise<void> => {
+  return async (expected: { readonly leaderChanges: number }): Promise<void> => {
     // A write after the operation shows that any election is over.
     await writer.hasWritten(5);
     const length = (await raftTermOf(cluster)) - firstTerm;
     const endedTerms = Array.from({ length }, (_, index) => firstTerm + index);
     const transferredTerms = cluster.nodes.flatMap(termsEndedByTransfer);
     expect({
-      leadership: endedTerms.length === 0 ? 'kept' : 'transferred',
+      leaderChanges: endedTerms.length,
       termsEndedByTimeout: endedTerms.filter((term) => !transferredTerms.includes(term)),
       stoppedAsLeader: cluster.nodes
         .filter((node) => termsStoppedAsLeader(node).some((term) => term >= firstTerm))

@@ -1,8 +1,9 @@
+import { restartedPeers } from '../../../machines/membership/restarted-peers.ts';
 import { EtcdError } from '../../adapters/etcd/client/etcd-error.ts';
 import type { EtcdProcess } from '../../adapters/etcd/process/etcd-process.ts';
 import { transferOwnLeadership } from '../membership/transfer-leadership.ts';
 import type { Effects } from '../shared/effects.ts';
-import { trackPendingWork } from '../shared/resources.ts';
+import { peersOf, trackPendingWork } from '../shared/resources.ts';
 import type { MemberResources } from './host.ts';
 import { endHungEtcd } from './hung-etcd.ts';
 import { launchOwnEtcd } from './launch-own-etcd.ts';
@@ -13,8 +14,11 @@ export function memberEffects(resources: MemberResources) {
       const launch = launchOwnEtcd(resources, request, { before: resources.underWay, signal });
       return trackPendingWork(resources, launch);
     },
-    handOverLeadership: ({ passedBy = [] }, signal) =>
-      transferOwnLeadership(resources, passedBy, signal),
+    handOverLeadership: ({ passedBy = [] }, signal) => {
+      const { own, endpoints, stoppedPeers = [] } = resources;
+      const preferredNames = restartedPeers(stoppedPeers, peersOf(resources));
+      return transferOwnLeadership({ own, endpoints, preferredNames }, passedBy, signal);
+    },
     stopEtcd: async ({ graceMs, untilMs }) => {
       if (untilMs !== undefined && resources.clock.nowMs() >= untilMs) {
         throw new EtcdError(

@@ -21,12 +21,17 @@ export interface EtcdCluster {
   readonly endpoints: EndpointPool;
 }
 
+interface LedCluster extends EtcdCluster {
+  /** The members that should rather become the leader than others, the best first. */
+  readonly preferredNames?: readonly string[];
+}
+
 /**
- * If the local member is the leader, transfers leadership to the healthy voter with the longest
- * log, excluding the members in `leaving`.
+ * If the local member is the leader, transfers leadership to a healthy voter, excluding the members
+ * in `leaving`.
  */
 export async function transferOwnLeadership(
-  cluster: EtcdCluster,
+  cluster: LedCluster,
   leaving: readonly MemberId[],
   signal: AbortSignal,
 ): Promise<{ readonly moved: boolean }> {
@@ -45,7 +50,7 @@ export async function transferOwnLeadership(
 
 /** Returns null if the local member is not the leader, or no other voter can take over. */
 async function findNextLeader(
-  { own: localEtcd, endpoints }: EtcdCluster,
+  { own: localEtcd, endpoints, preferredNames }: LedCluster,
   leaving: readonly MemberId[],
   callOptions: CallOptions,
 ): Promise<{ readonly id: MemberId; readonly endpoint: EtcdEndpoint | undefined } | null> {
@@ -54,7 +59,7 @@ async function findNextLeader(
   const list = await localEtcd.memberList({ ...callOptions, linearizable: false });
   const members = votersOf(list.members).filter(({ id }) => ![memberId, ...leaving].includes(id));
   const answers = await queryMembers({ ...list, members }, endpoints, callOptions);
-  const next = chooseNextLeader({ members, statuses: answers.statuses }, memberId);
+  const next = chooseNextLeader({ members, statuses: answers.statuses }, memberId, preferredNames);
   if (next !== undefined) return { id: next.id, endpoint: answers.found.get(next.id) };
   if (!Object.values(answers.faults).some(({ code }) => code === 'deadline')) return null;
   throw new EtcdError('deadline', 'No voter that could become the leader answered in time.');

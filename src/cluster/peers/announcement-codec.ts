@@ -164,6 +164,7 @@ const announcementSchema = z
     text.optional().catch(undefined),
     fingerprints,
     fingerprints,
+    text.optional().catch(undefined),
   ])
   .rest(z.unknown());
 
@@ -171,6 +172,7 @@ const announcementSchema = z
  * Encodes a node's announcement as gossip metadata, in a positional JSON array. If it does not fit,
  * fields are shortened or dropped in this order:
  * - the Kubernetes node, which only a warning needs
+ * - the CAs that etcd has loaded, without which the leader may not restart last
  * - the IDs of etcd processes, without which a revert is not ruled out (S35)
  * - the fallback message, the free disk space, the list of unreachable members, the zone
  * - the machine, which then counts as unknown (S2)
@@ -182,14 +184,15 @@ const announcementSchema = z
  * it is still too long. That is a configuration error, caused by very long names.
  */
 export function encodeAnnouncement(announcement: Announcement): Uint8Array | null {
-  const { hostMark, ...withoutHost } = announcement;
-  const { runs, ...withoutRuns } = withoutHost;
+  const droppable = (['hostMark', 'caMark', 'runs'] as const).find((field) => announcement[field]);
+  if (droppable === undefined) return encodeShortened(announcement);
+  const { [droppable]: _, ...rest } = announcement;
   // A fallback message is shortened to fill the space that is left.
   const whole =
-    (runs ?? hostMark) && announcement.fallback === undefined
+    announcement.fallback === undefined
       ? encodeIfFits(fieldsOf(announcement, announcement.unreachable.length))
       : null;
-  return whole ?? (hostMark ? encodeAnnouncement(withoutHost) : encodeShortened(withoutRuns));
+  return whole ?? encodeAnnouncement(rest);
 }
 
 function encodeShortened(announcement: Announcement): Uint8Array | null {
@@ -313,11 +316,12 @@ function appendedFields(announcement: Announcement): readonly unknown[] {
     other.sourceMark,
     other.runs?.join(''),
     other.hostMark,
+    other.caMark,
   ];
   const fields = [parentLineage, fit, end, log?.revision, flagBits, storeUrl, ancestors, ...tail];
-  const empty = ['', '', 0, null, 0, '', '', '', '', '', '', '', '', '', '', '', 0, '', '', ''];
+  const empty = ['', '', 0, null, 0, '', '', '', '', '', '', '', '', '', '', '', 0];
   const count = fields.findLastIndex((field) => field !== undefined) + 1;
-  return fields.slice(0, count).map((field, at) => field ?? empty[at]);
+  return fields.slice(0, count).map((field, at) => field ?? (at < empty.length ? empty[at] : ''));
 }
 
 function voteFields({ id, stage, proposal }: PlanVote, lineage: string | null): unknown[] {
@@ -386,6 +390,7 @@ function announcementIn(fields: unknown): Announcement | null {
     sourceMark,
     runs,
     hostMark,
+    caMark,
   ] = tail;
   return {
     nodeId,
@@ -409,6 +414,7 @@ function announcementIn(fields: unknown): Announcement | null {
     ...(memberMarks ? { memberMarks: memberMarks.match(/.{8}/g) ?? [] } : {}),
     ...(machine ? { machine } : {}),
     ...(hostMark ? { hostMark } : {}),
+    ...(caMark ? { caMark } : {}),
     ...(zone ? { zone } : {}),
     ...(storeContent ? { storeContent } : {}),
     ...(lostMember ? { lostMember } : {}),

@@ -111,6 +111,8 @@ export interface NodeResources<HostType = unknown> {
   forbidsLearners?: boolean;
   /** True if this node's etcd runs, but its database or WAL was deleted. */
   lacksFiles?: boolean;
+  /** The names of the peers that were seen to stop in an orderly way, the latest first. */
+  stoppedPeers?: readonly string[];
   /** The sum of the delays of our own event loop (S17). */
   loopDelayMs: number;
   /** The cluster that this node belongs to, as the chart knows it after its latest step. */

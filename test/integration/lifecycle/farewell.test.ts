@@ -31,7 +31,7 @@ test('S25: a node with --on-exit leave removes its member without disrupting wri
   expect(await leavingNode.stop()).toMatchObject({ code: 0 });
   expect(await memberIds(peer)).toHaveLength(2);
   await cluster.isHealthy(others);
-  await expectNoDisruption({ leadership: 'transferred' });
+  await expectNoDisruption({ leaderChanges: 1 });
   // The node still has its old data. No operator removed it, so it rejoins as a new member.
   leavingNode.start();
   await cluster.isHealthy();

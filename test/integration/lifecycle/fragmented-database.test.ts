@@ -34,6 +34,7 @@ test('S14: members are defragmented one at a time, the leader last, while a clie
     const areAllCompacted = async () =>
       (await Promise.all(cluster.nodes.map(isCompacted))).every(Boolean);
     await waitUntil(areAllCompacted, { what: 'every member has compacted', withinMs: 30_000 });
+    const { raftTerm } = await leader.gateway.status();
     await endPause(etcd, {});
     await leader.hasLogged(/database\.defragmented/, 60_000);
     const logLines = leader.log.split('\n').filter((line) => line.includes('"news":"database.'));
@@ -49,6 +50,7 @@ test('S14: members are defragmented one at a time, the leader last, while a clie
     }
     for (const node of cluster.nodes) await node.hasLogged(/Synced the directory/, 5_000);
     expect(await cluster.leader()).not.toBe(leader);
+    expect((await leader.gateway.status()).raftTerm, 'one leader change').toBe(raftTerm + 1);
     await writer.hasWritten(20);
     for (const { gateway } of cluster.nodes) await writer.assertAllAcknowledged(gateway);
   } finally {

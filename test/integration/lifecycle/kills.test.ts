@@ -45,7 +45,7 @@ describe('three nodes survive killed processes', () => {
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
     await expectUnchanged();
     expect(cluster.nodes.map((node) => node.etcdPid)).toEqual(etcdPids);
-    await expectNoDisruption({ leadership: 'kept' });
+    await expectNoDisruption({ leaderChanges: 0 });
   });
 
   test.each(['follower', 'leader'])(
@@ -94,7 +94,7 @@ describe('three nodes survive killed processes', () => {
     expect(await leader.stop()).toEqual({ code: 0, signal: null });
     expect(leader.etcdPids).toEqual([]);
     await witnesses.writer.hasWritten(50);
-    await expectNoDisruption({ leadership: 'transferred' });
+    await expectNoDisruption({ leaderChanges: 1 });
     expect(await cluster.leader()).not.toBe(leader);
     leader.start();
     await expectUnchanged();

@@ -49,7 +49,7 @@ async function replaceAll(cluster: TestCluster, program: Program): Promise<void>
     await replaceE2d(node, program);
     await cluster.isHealthy();
   }
-  await expectNoDisruption({ leadership: 'kept' });
+  await expectNoDisruption({ leaderChanges: 0 });
   await writer.stop();
   for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
   await expectEqualData(cluster.nodes);

@@ -43,7 +43,7 @@ test('S25: requested settings are applied to one etcd at a time while a client w
   for (const line of await commandLines()) expect(line).toContain('--max-txn-ops=200\0');
   await cluster.isHealthy();
   for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
-  await expectNoDisruption({ leadership: 'transferred' });
+  await expectNoDisruption({ leaderChanges: 1 });
   const { stdout } = await runOnFirstNode('cluster', 'show');
   expect(stdout).toContain('Desired etcd settings: max-txn-ops=200.\n');
   expect(stdout).toMatch(/etcd with max-txn-ops=200; completed /);
@@ -120,8 +120,9 @@ test('the restart of one member counts only that member', async () => {
 
 test('restart --all restarts every member', async () => {
   const before = pids();
+  const { raftTerm } = await cluster.isHealthy();
   const restart = await runOnFirstNode('restart', '--all', '--wait');
   expect(restart, restart.stderr).toMatchObject({ code: 0 });
   for (const [at, pid] of pids().entries()) expect(pid).not.toBe(before[at]);
-  await cluster.isHealthy();
+  expect((await cluster.isHealthy()).raftTerm, 'one leader change').toBe(raftTerm + 1);
 });

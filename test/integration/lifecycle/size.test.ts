@@ -96,7 +96,7 @@ test('S25: a leader that is asked to leave transfers leadership, and can be allo
   const members = await memberNodes();
   expect(members).not.toContain(leavingNode);
   await cluster.isHealthy(members);
-  await expectNoDisruption({ leadership: 'transferred' });
+  await expectNoDisruption({ leaderChanges: 1 });
   await leavingNode.hasLogged(/his node was asked to leave the cluster/, 20_000);
   const returned = await members[0]?.run('node', 'return', leavingNode.name ?? '');
   expect(returned, returned?.stderr).toMatchObject({ code: 0 });

@@ -112,6 +112,6 @@ test('S23: members are upgraded one at a time while a client writes', async () =
   );
   await cluster.isHealthy();
   for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
-  await expectNoDisruption({ leadership: 'transferred' });
+  await expectNoDisruption({ leaderChanges: 1 });
   expect(stdout).toContain(`etcd ${brokenVersion}; cancelled or replaced`);
 });

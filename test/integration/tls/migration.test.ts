@@ -73,11 +73,14 @@ test('a cluster of 3 migrates from plain HTTP to TLS while clients write', async
     if (node === first) tlsWriter.failedRequests.length = 0;
   }
   await waitForWarning(first, /switched to peer TLS\. Clients can still use plain HTTP/);
-  await expectNoDisruption({ leadership: 'transferred' });
+  // These are two rounds of restarts, and one more restart of the first node.
+  await expectNoDisruption({ leaderChanges: expect.toBeOneOf([2, 3, 4, 5, 6]) });
   await plainWriter.stop();
 
   await tlsWriter.hasWritten(5);
   expect(tlsWriter.failedRequests).toEqual([]);
+  // A leader that restarts first can only hand over to a member that has yet to restart.
+  const leaderChanges = (await first.report()).leader === first.name ? 2 : 1;
   const expectNoTlsDisruption = await watchForDisruption(cluster, tlsWriter);
   for (const node of cluster.nodes) {
     await restartAt(node);
@@ -101,7 +104,7 @@ test('a cluster of 3 migrates from plain HTTP to TLS while clients write', async
   expect((await first.report()).warnings.join()).not.toMatch(/TLS migration/);
   await expect(first.gateway.status()).rejects.toThrow();
 
-  await expectNoTlsDisruption({ leadership: 'transferred' });
+  await expectNoTlsDisruption({ leaderChanges });
   for (const gateway of tlsGateways()) {
     expect(await plainWriter.assertAllAcknowledged(gateway)).toBeGreaterThan(100);
     expect(await tlsWriter.assertAllAcknowledged(gateway)).toBeGreaterThan(100);

@@ -61,7 +61,7 @@ test('a cluster outlives its first certificates, and starts trusting another CA'
   });
   await cluster.isHealthy();
   await writer.hasWritten(20);
-  await expectNoDisruption({ leadership: 'transferred' });
+  await expectNoDisruption({ leaderChanges: 1 });
   await writer.stop();
   for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
 });

@@ -90,7 +90,7 @@ test('a cluster rotates its CA under writes, although the command is killed midw
   for (const role of ['server', 'peer', 'client']) {
     for (const [leaf] of certificatesIn(role)) expect(leaf?.issuer).toBe('CN=next-ca');
   }
-  await expectNoDisruption({ leadership: 'transferred' });
+  await expectNoDisruption({ leaderChanges: 1 });
   await writer.stop();
   await writer.assertAllAcknowledged(cluster.node(1).gateway);
   renewClients();
@@ -103,7 +103,7 @@ test('a cluster rotates its CA under writes, although the command is killed midw
     exit: 0,
     said: expect.stringContaining('done, only the new CA is trusted'),
   });
-  await expectNoLaterDisruption({ leadership: 'transferred' });
+  await expectNoLaterDisruption({ leaderChanges: 1 });
   for (const cas of certificatesIn('ca')) {
     expect(cas.map(({ subject }) => subject)).toEqual(['CN=next-ca']);
   }

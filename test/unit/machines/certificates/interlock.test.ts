@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { CertificateReading } from '../../../../machines/certificates/facts.ts';
-import { probed, settledVoter } from '../../../support/chart-run.ts';
+import type { Peer } from '../../../../machines/facts.ts';
+import { member, peer, status, statuses } from '../../../support/builders.ts';
+import { observed, probed, settledVoter } from '../../../support/chart-run.ts';
 
 /** The CAs that etcd has loaded differ from those in its files, so a restart is due. */
 function outdated(work: Partial<CertificateReading> = {}) {
@@ -93,5 +95,43 @@ describe('a renewal', () => {
       .done('stopEtcd', null, 'endBeforeRestart')
       .done('launchEtcd', { pid: 8 });
     expect(run.send(outdated({ due: ['peer'] })).running).toContain(effect);
+  });
+});
+
+describe('with new CAs, the leader', () => {
+  const members = ['a', 'b', 'c'].map((name) => member(name));
+  const seenAt = (atMs: number) => observed(atMs, { members, statuses: statuses('a', 'b', 'c') });
+  const gossipOf = (c: Partial<Peer>) => {
+    const running = { status: 'running', data: 'readable', clusterId: 'c1' } as const;
+    const peers = [peer('b', { ...running, caMark: 'y' }), peer('c', { ...running, ...c })];
+    return { type: 'gossip.changed', atMs: 0, peers } as const;
+  };
+  const leader = (c: Partial<Peer> = { caMark: 'x' }, work: Partial<CertificateReading> = {}) =>
+    settledVoter()
+      .send(seenAt(0))
+      .send(gossipOf(c))
+      .send({ ...outdated(work), atMs: 10_000 });
+
+  test('restarts after the last follower', () => {
+    const run = leader();
+    expect(run.running).not.toContain('takeTurn');
+    expect(run.send(gossipOf({ caMark: 'y' })).running).toContain('takeTurn');
+  });
+
+  test('waits a minute for each follower, whose files may never change', () => {
+    const run = leader();
+    expect(run.send(seenAt(129_000)).running).not.toContain('takeTurn');
+    expect(run.send(seenAt(130_000)).running).toContain('takeTurn');
+  });
+
+  test('stops waiting when it is no longer the leader', () => {
+    const run = leader().send(probed({ status: status('a', { leaderId: 'mb' }) }));
+    expect(run.running).toContain('takeTurn');
+  });
+
+  test('does not wait for an earlier release, a dead node, or with unusable files', () => {
+    const dead = { caMark: 'x', liveness: 'failed' } as const;
+    for (const run of [leader({}), leader(dead), leader(undefined, { isUnusable: true })])
+      expect(run.running).toContain('takeTurn');
   });
 });
