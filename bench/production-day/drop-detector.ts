@@ -7,8 +7,8 @@ interface Attempt {
 
 /**
  * Tells which failed writes through one member etcd dropped during a change of leader. The error
- * cannot tell, because a slow write gets the same timeout. But a member applies its writes in order,
- * so a slow write is never overtaken by a later one.
+ * cannot tell, because a slow write gets the same timeout. But a member applies its writes in
+ * order, so a slow write is never overtaken by a later one.
  */
 export class DropDetector {
   #attempts = 0;

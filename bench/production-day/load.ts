@@ -159,7 +159,7 @@ export class Load {
     if (revision !== null) this.#writes.push({ revision, atMs, tookMs, wasDropped });
   }
 
-  /** Writes use the previous lease meanwhile, or one dropped grant would make them all look slow. */
+  /** Writes use the previous lease meanwhile, or a dropped grant would make them look slow. */
   async #grantLease(index: number): Promise<void> {
     this.#leaseId = await this.#send(index, (endpoint) => endpoint.grantLease(leaseSeconds));
   }

@@ -55,12 +55,12 @@ export function refuseWhileDamaged(
   return { rule: 'S38', sentence: `the data of ${name} is damaged. ${damageRemedy(name)}` };
 }
 
-/** S28: a new member may need the very settings that wait, so the damaged one can also just leave. */
+/** S28: a new member may need the settings that wait, so the damaged one can also just leave. */
 export function damageRemedy(name: string): string {
-  const command = (verb: string) => quotedCommand('node', verb, name);
   return (
-    `Run ${command('replace')}. If it cannot rejoin before the restarts, run ${command('leave')}, ` +
-    `and ${command('return')} after them`
+    `Run ${quotedCommand('node', 'replace', name)}. If it cannot rejoin before the restarts, ` +
+    `run ${quotedCommand('node', 'leave', name)}, ` +
+    `and ${quotedCommand('node', 'return', name)} after them`
   );
 }
 

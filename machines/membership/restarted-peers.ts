@@ -15,8 +15,8 @@ export function withStoppedPeers(
 }
 
 /**
- * Returns the stopped peers that are back, as the best choices for the next leader. Kubernetes or an
- * operator chooses the order of a rollout, but does not restart the same node twice.
+ * Returns the stopped peers that are back, as the best choices for the next leader. Kubernetes or
+ * an operator chooses the order of a rollout, but does not restart the same node twice.
  */
 export function restartedPeers(
   stopped: readonly string[],

@@ -60,8 +60,8 @@ export function decideSwitchover(
 const preferredLagEntries = 500;
 
 /**
- * Returns a healthy follower of this leader, if there is one: the first of `preferredNames` that has
- * caught up, or else the one with the most advanced log.
+ * Returns a healthy follower of this leader, if there is one: the first of `preferredNames` that
+ * has caught up, or else the one with the most advanced log.
  */
 export function chooseNextLeader(
   { members, statuses }: MemberView,
