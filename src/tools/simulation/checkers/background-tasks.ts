@@ -8,6 +8,7 @@ import type { SimulatedMachine } from '../simulated-machine.ts';
 import { directoryOf } from '../store/stored-snapshot.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
+import { restartsWaitForDamage } from './damaged-members.ts';
 
 /**
  * The maximum age of the newest snapshot, in snapshot intervals. `takeoverMs` is added for another
@@ -59,7 +60,8 @@ export class BackgroundTasksChecker implements Checker {
     }
     const phase = world.rotationPhase;
     const risk = world.machines.some(hasLostE2d) ? 'node-gone' : null;
-    if (phase !== null && isUnderWay(phase) && !world.accept(risk)) {
+    const isOverdue = phase !== null && isUnderWay(phase) && !restartsWaitForDamage(world);
+    if (isOverdue && !world.accept(risk)) {
       this.#reportViolation(
         world,
         `the cluster is healthy, but its CA rotation is still in phase ${phase}`,

@@ -18,6 +18,15 @@ export function accusedMember({ kind, key }: StoreChange): MemberId | undefined 
   return /^e2d\.verdicts\/[^/]+\/([^/]+)\/.*-damaged$/.exec(key)?.[1];
 }
 
+/** S38: a member is damaged and reported, so restarts wait until an operator has replaced it. */
+export function restartsWaitForDamage({ machines, store }: World): boolean {
+  return machines.some(({ disk: { data } }) => {
+    if (!data?.damage || store === null) return false;
+    const prefix = `e2d.verdicts/${data.clusterId}/${data.memberId}/`;
+    return [...store.objects.keys()].some((key) => key.startsWith(prefix));
+  });
+}
+
 /**
  * S38: one member's damaged value is never restored without an operator, and does not stay in the
  * newest snapshot while a majority has the true value. No other member is reported as damaged.

@@ -1,14 +1,13 @@
-import type { ClusterId, MemberId } from '../../../../machines/facts.ts';
+import type { ClusterId } from '../../../../machines/facts.ts';
 import { clusterRecordKey } from '../../../adapters/etcd/e2d-keys/keys.ts';
 import type { DriverEntry } from '../../../cluster/shared/effects.ts';
 import { healAtMs } from '../draw.ts';
-import type { WorldEvent } from '../events.ts';
 import { isClusterHealthy, isExpected, reportsHealthy } from '../health.ts';
 import type { SimulatedE2dProcess } from '../simulated-e2d-process.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
-import { accusedMember } from './damaged-members.ts';
+import { restartsWaitForDamage } from './damaged-members.ts';
 
 /** The time that a healthy node gets to report its new image. */
 const reportMs = 20_000;
@@ -37,7 +36,6 @@ export class ImageRolloutChecker implements Checker {
   readonly #requests = new Map<ClusterId, { version: string; by: SimulatedE2dProcess }[]>();
   /** The processes that await the result of a request. A fault can deliver a result twice. */
   readonly #requesting = new Set<SimulatedE2dProcess>();
-  readonly #accused = new Set<MemberId | undefined>();
   #progressAtMs = healAtMs;
 
   constructor(world: () => World) {
@@ -46,11 +44,8 @@ export class ImageRolloutChecker implements Checker {
 
   check(world: World): void {
     const nowMs = world.time.nowMs();
-    // S38: restarts wait until an operator has replaced a member that is known to be damaged.
-    const hasDamage = world.machines.some(
-      ({ disk: { data } }) => data?.damage && this.#accused.has(data.memberId),
-    );
-    if (nowMs > healAtMs && (hasDamage || !isClusterHealthy(world))) this.#progressAtMs = nowMs;
+    if (nowMs > healAtMs && (!isClusterHealthy(world) || restartsWaitForDamage(world)))
+      this.#progressAtMs = nowMs;
     for (const machine of world.machines) {
       const history = this.#historyOf(machine);
       const installed = machine.image?.installed ?? '';
@@ -67,10 +62,6 @@ export class ImageRolloutChecker implements Checker {
       if (history.lateChanges <= maxLateChanges) continue;
       this.#report('liveness', `etcd on ${machine.name} keeps changing its version`);
     }
-  }
-
-  happened(event: WorldEvent): void {
-    if (event.kind === 'objectCreated') this.#accused.add(accusedMember(event));
   }
 
   stepped(e2dProcess: SimulatedE2dProcess, { event, effects }: DriverEntry): void {
