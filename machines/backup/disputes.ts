@@ -66,6 +66,16 @@ export function withoutCopies(
   );
 }
 
+/**
+ * Judges a snapshot by the votes of the other members, which say whether they have its keys. Two
+ * disks do not fail in the same way, so one member that agrees is enough.
+ */
+export function judgeByOthers({ votes, voters }: Poll): 'confirmed' | 'damaged' | 'disputed' {
+  if (votes.some(({ agrees }) => agrees)) return 'confirmed';
+  const alike = (vote: Vote) => votes.filter(({ digest }) => digest === vote.digest);
+  return votes.some((vote) => isMajority(alike(vote), voters)) ? 'damaged' : 'disputed';
+}
+
 export interface RevertEvidence {
   /** The member was seen at a lower position than the backup. */
   readonly isBehind: boolean;

@@ -80,6 +80,16 @@ export const disputeGuards: readonly Guard[] = [
     caughtBy: { file, test: 'is taken from another member' },
   },
   {
+    id: 'S38-second-member',
+    rule: 'S38',
+    guard: 'a snapshot that the backup cannot vouch for is compared with a second member',
+    prevents: 'Damaged data becomes the newest backup after a revert or a compaction.',
+    file: 'src/cluster/backup/disputes/snapshot-judge.ts',
+    find: 'member && needsSecondMember',
+    without: 'false',
+    caughtBy: { file, test: 'a second member shows damage' },
+  },
+  {
     id: 'S38-common-past',
     rule: 'S38',
     guard: 'agreement on the common past of two histories ends no dispute',

@@ -1,5 +1,6 @@
 import {
   damagedIn,
+  judgeByOthers,
   majorityContradicts,
   membersThatAgree,
   type Poll,
@@ -16,6 +17,7 @@ import type { StoredEnd } from '../digests/stored-end.ts';
 import type { OpenSnapshots } from '../open-snapshots.ts';
 import { DamagedMemberError } from './damaged-member-error.ts';
 import { type OtherMembers, type Seat, seatOf, withOtherVoters } from './other-members.ts';
+import { compareWithSecondMember, type ScannedSnapshot } from './second-member.ts';
 import { MemberVerdicts } from './verdict-store.ts';
 import { collectVotes, revisionToCompare, type VoteDeps, verifiedPartOf } from './votes.ts';
 
@@ -123,6 +125,34 @@ export class Arbiter {
     if (!(hasIntactCopy || outvoted.includes(seat.memberId))) return isShared;
     await this.verdicts.record([seat.memberId], { ...seat, isDamaged: true });
     throw new DamagedMemberError(endpoint.url);
+  }
+
+  /**
+   * Checks a snapshot that the backup cannot vouch for. Throws `DamagedMemberError` if a majority
+   * has other keys. Returns true if the members differ, and no majority decides.
+   */
+  async isDisputedByOthers(snapshot: ScannedSnapshot): Promise<boolean> {
+    const { verdicts } = this;
+    const { endpoint, keys, signal } = snapshot;
+    const answers = await compareWithSecondMember(snapshot, { ...this.#deps, verdicts });
+    if (answers === null) return false;
+    const { seat, votes } = answers;
+    const result = judgeByOthers({ voters: seat.voters.length, votes });
+    // If the whole cluster was reverted meanwhile, this connection has ended, and nothing is judged.
+    if (result !== 'confirmed') await endpoint.linearizableRead({ signal });
+    if (result === 'damaged') {
+      await verdicts.record([seat.memberId], { ...seat, isDamaged: true, signal });
+      throw new DamagedMemberError(endpoint.url);
+    }
+    // These get no verdict, because they may have writes that the others lost in a revert.
+    const differing = votes.filter(({ agrees }) => !agrees).map(({ memberId }) => memberId);
+    for (const id of differing) {
+      this.#deps.onProblem(
+        `Member ${id} and the member at ${endpoint.url} have different data at revision ` +
+          `${keys.revision} (S38). See docs/runbooks/members-have-different-data.md.`,
+      );
+    }
+    return result === 'disputed';
   }
 
   isDamaged({ clusterId, memberId, voters }: Seat): boolean {

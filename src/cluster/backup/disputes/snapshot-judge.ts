@@ -8,7 +8,7 @@ import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
 import { InvalidDatabase } from '../../../adapters/etcd/data-dir/bolt-tree.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import type { SegmentSource } from '../change-log/unpacked-size.ts';
-import { contradicts } from '../digests/compare-history.ts';
+import { contradicts, digestsIn } from '../digests/compare-history.ts';
 import type { KeyDigests } from '../digests/key-digests.ts';
 import type { StoredEnd } from '../digests/stored-end.ts';
 import type { Arbiter } from './arbiter.ts';
@@ -22,8 +22,16 @@ export interface SnapshotCase extends SegmentSource {
   readonly isRevertRuledOut: boolean;
   /** S30: the backup continues without this snapshot. */
   readonly isOptional?: boolean;
+  readonly isContinuous?: boolean;
   /** Absent for a member that has stopped. */
   readonly member?: { readonly endpoint: EtcdEndpoint; readonly arbiter: Arbiter } | undefined;
+}
+
+interface Scanned {
+  readonly keys: KeyDigests;
+  readonly sizeBytes: number;
+  readonly position: LogPosition;
+  readonly end: StoredEnd;
 }
 
 /**
@@ -31,15 +39,40 @@ export interface SnapshotCase extends SegmentSource {
  * Returns what its record must say, which is nothing if it continues the backup or shows a revert.
  */
 export async function judgeSnapshot(
-  { keys, position, end }: { keys: KeyDigests; position: LogPosition; end: StoredEnd },
-  { entries, history, isRevertRuledOut, member, ...source }: SnapshotCase,
+  scanned: Scanned,
+  snapshotCase: SnapshotCase,
 ): Promise<Contradiction | undefined> {
+  const { keys, sizeBytes, end } = scanned;
+  const { entries, history, isContinuous, isOptional, member, signal } = snapshotCase;
   const [newest] = history;
+  if (newest === undefined) return undefined;
+  const open = openDispute(entries, newest.lineage);
+  const snapshotId = open?.snapshotId ?? newest.id;
+  const judged = await judgeContradiction(scanned, { ...snapshotCase, newest, open });
+  // Without a change log, etcd compacts between any two snapshots, and each would cost two reads.
+  const followsGap =
+    isContinuous && !isOptional && digestsIn(end).every(({ revision }) => revision < keys.first);
+  const needsSecondMember = judged ? !judged.isDisputed : followsGap;
+  if (member && needsSecondMember) {
+    const snapshot = { endpoint: member.endpoint, keys, sizeBytes, signal };
+    const isRevert = judged?.isRevert ?? false;
+    if (await member.arbiter.isDisputedByOthers(snapshot))
+      return { hasMajority: false, isRevert, isDisputed: true, snapshotId };
+  }
+  if (judged === undefined || (judged.isRevert && !judged.isDisputed)) return undefined;
+  return { ...judged, snapshotId };
+}
+
+/** Returns undefined if nothing shows that the snapshot contradicts the backup. */
+async function judgeContradiction(
+  { keys, position, end }: Scanned,
+  snapshotCase: SnapshotCase & { newest: SnapshotRecord; open: Contradiction | undefined },
+): Promise<Omit<Contradiction, 'snapshotId'> | undefined> {
+  const { entries, history, newest, open, isRevertRuledOut, member, ...source } = snapshotCase;
   const hasOtherKeys = contradicts(keys, end);
   const isLower = position.revision < end.point.revision;
   const isKnown = member?.arbiter.heard(member.endpoint, end);
-  if (newest === undefined || !(hasOtherKeys || isLower || isKnown)) return undefined;
-  const open = openDispute(entries, newest.lineage);
+  if (!(hasOtherKeys || isLower || isKnown)) return undefined;
   const objection = { end, keys: isLower ? null : keys, open, signal: source.signal };
   const hearing = await member?.arbiter.ask({ ...objection, endpoint: member.endpoint });
   const all = snapshotsOfCluster(entries, newest.lineage).map(({ record }) => record);
@@ -56,15 +89,14 @@ export async function judgeSnapshot(
       !hasOtherKeys ||
       (await hasOtherChanges(keys, { end, history, series, all }, source)),
   };
-  let judged = judgeNewHistory(hearing ?? { voters: 1, votes: [] }, evidence, open);
+  const judged = judgeNewHistory(hearing ?? { voters: 1, votes: [] }, evidence, open);
   // Only a dispute is reviewed later, so the members that the change log missed are asked now.
   const wereMissed = isKnown && isKnown.votes.length < isKnown.voters;
   if (member && wereMissed && hasOtherKeys && !judged.isDisputed) {
     const question = { ...objection, endpoint: member.endpoint, isRepeated: true };
-    judged = judgeNewHistory(await member.arbiter.ask(question), evidence, open);
+    return judgeNewHistory(await member.arbiter.ask(question), evidence, open);
   }
-  if (judged.isRevert && !judged.isDisputed) return undefined;
-  return { ...judged, snapshotId: open?.snapshotId ?? newest.id };
+  return judged;
 }
 
 /**

@@ -37,6 +37,7 @@ export class SnapshotScan {
   readonly #from: number;
   readonly #options: ScanOptions & Bounds;
   readonly #scan: DatabaseScan;
+  #sizeBytes = 0;
   #failure: { readonly problem: unknown } | null = null;
 
   constructor(revision: number, options: ScanOptions, { signal }: Bounds) {
@@ -51,6 +52,7 @@ export class SnapshotScan {
 
   async *of(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     for await (const chunk of chunks) {
+      this.#sizeBytes += chunk.length;
       await this.#attempt(() => this.#scan.add(chunk));
       yield chunk;
     }
@@ -82,7 +84,7 @@ export class SnapshotScan {
     if (!(end && judgedBy)) return undefined;
     return keys === null
       ? judgeUnreadable(this.#failure?.problem, end, judgedBy)
-      : judgeSnapshot({ keys, position, end }, judgedBy);
+      : judgeSnapshot({ keys, sizeBytes: this.#sizeBytes, position, end }, judgedBy);
   }
 
   async #attempt<T>(step: () => Promise<T>): Promise<T | null> {

@@ -112,6 +112,7 @@ export async function takeAndUploadSnapshot(
       isRevertRuledOut:
         request.isRevertRuledOut ?? continuesRun(request.run ?? null, storedEnd?.run),
       isOptional: request.trigger === 'request' || request.hasRunningLog === true,
+      isContinuous: config.backupDelayMs !== null,
       member: request.arbiter && { endpoint, arbiter: request.arbiter },
     },
     storedEnd,

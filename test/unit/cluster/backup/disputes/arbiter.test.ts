@@ -103,7 +103,7 @@ async function backedUp(size: number) {
   await first.manager.storeReceived(signal);
   const entries = async () => (await catalogue.list({ signal })).entries.filter(isE2dEntry);
   return {
-    ...{ objects, etcds, members, clusterIds, writerAt, entries },
+    ...{ config, objects, etcds, members, clusterIds, writerAt, entries },
     set(...histories: string[][]) {
       for (const [at, writes] of histories.entries()) etcds[at].writes = [...writes];
     },
@@ -180,6 +180,81 @@ test.each([
   etcds[0].compacted = compacted;
   await writerAt(0, run).take();
   expect(await outcome()).toEqual(expected);
+});
+
+const lowerAndDamaged = damaged.slice(0, 2);
+const later = (writes: string[]) => [...writes, 'later=1'];
+/** The backup cannot vouch for these: the intact writes, the damaged ones, and a compaction. */
+const unvouched = [
+  ['a revert', lower, lowerAndDamaged, 0, reverted],
+  ['a revert and new writes', later(otherChanges), [...otherChanges, 'later=9'], 0, reverted],
+  ['a compaction', later(stored), later(damaged), 5, continued],
+] as const;
+
+async function threeAfter(compacted: number, ...histories: (readonly string[])[]) {
+  const cluster = await backedUp(3);
+  cluster.set(...histories.map((writes) => [...writes]));
+  for (const etcd of cluster.etcds) Object.assign(etcd, { compacted, snapshots: 0 });
+  return { ...cluster, reads: () => cluster.etcds.map(({ snapshots }) => snapshots) };
+}
+
+test.each(unvouched)(
+  'S38: a second member shows damage after %s',
+  async (_, intact, wrong, compacted, expected) => {
+    const { writerAt, outcome, entries } = await threeAfter(compacted, intact, wrong, intact);
+    await writerAt(1).take();
+    expect(await outcome()).toEqual({ ...expected, verdicts: ['1/1-damaged'] });
+    expect(await entries()).toHaveLength(2);
+  },
+);
+
+test.each([
+  ['a revert', lower, 0, {}, [1, 1, 0]],
+  ['a compaction', later(stored), 5, {}, [1, 1, 0]],
+  ['a compaction, for an operator', later(stored), 5, { trigger: 'request' }, [1, 0, 0]],
+  ['a compaction of stored revisions', later(stored), 4, {}, [1, 0, 0]],
+  ['a restart', later(stored), 0, {}, [1, 0, 0]],
+])('S36: the members that a snapshot reads after %s', async (_, all, compacted, request, count) => {
+  const { writerAt, reads } = await threeAfter(compacted, all, all, all);
+  await writerAt(0).take(request);
+  expect(reads()).toEqual(count);
+});
+
+test('S36: without continuous backup, a compaction causes no second read', async () => {
+  const { config, writerAt, reads } = await threeAfter(5, ...Array(3).fill(later(stored)));
+  Object.assign(config, { backupDelayMs: null });
+  await writerAt(0).take();
+  expect(reads()).toEqual([1, 0, 0]);
+});
+
+test('S38: a third member confirms a snapshot that the second one contradicts', async () => {
+  const { writerAt, outcome } = await threeAfter(0, lower, lowerAndDamaged, lower);
+  await writerAt(0).take();
+  expect(await outcome()).toEqual(reverted);
+});
+
+test('S38: two members that differ start a dispute, which the third one ends', async () => {
+  const { clusterIds, writerAt, outcome } = await threeAfter(0, lowerAndDamaged, lower, lower);
+  clusterIds.fill('c2', 2);
+  const writer = writerAt(0);
+  await writer.take();
+  expect(await outcome()).toMatchObject({ asks: true, verdicts: [] });
+  clusterIds.fill('c1');
+  await writer.review();
+  await writer.take();
+  expect(await outcome()).toMatchObject({ asks: false, verdicts: ['0/1-damaged'] });
+});
+
+test('S30: a snapshot stops waiting for a second member', async () => {
+  const { etcds, writerAt, outcome, reads } = await threeAfter(0, lower, lower, lower);
+  onTestFinished(etcds[1].holdSnapshots());
+  const timers = vi.spyOn(clock, 'setTimeout');
+  onTestFinished(() => timers.mockRestore());
+  const taking = writerAt(0).take();
+  await expect.poll(reads, patience).toEqual([1, 1, 0]);
+  for (const [expire] of timers.mock.calls.filter(([, ms]) => ms === 20_000)) expire();
+  await expect(taking).resolves.toMatchObject({ kind: 'taken' });
+  expect([await outcome(), reads()]).toEqual([reverted, [1, 1, 0]]);
 });
 
 test('S38: another cluster has no vote, and the members overrule a dispute later', async () => {
