@@ -58,6 +58,7 @@ export class ImageRolloutChecker implements Checker {
       history.running = running;
       if (nowMs <= healAtMs) continue;
       this.#progressAtMs = nowMs;
+      if (machine.image?.isFirstLaunch) continue;
       history.lateChanges += 1;
       if (history.lateChanges <= maxLateChanges) continue;
       this.#report('liveness', `etcd on ${machine.name} keeps changing its version`);

@@ -31,6 +31,8 @@ export class EtcdImage {
   installed: string = simulatedEtcdVersion;
   /** The number of times that the image was replaced. */
   replacements = 0;
+  /** True if the latest launch began a new member, which had no version before. */
+  isFirstLaunch = false;
   readonly #volume: Volume;
   /** The versions that ran on the volume, the latest last. */
   #kept: string[] = [];
@@ -77,7 +79,8 @@ export class EtcdImage {
   launch({ settings, isVersionChange }: EtcdLaunch): string {
     const desired = settings?.version;
     const version = isVersionChange && desired !== undefined ? desired : this.#select(desired);
-    const others = this.#volume.disk.isEmpty ? [] : this.#kept.filter((one) => one !== version);
+    this.isFirstLaunch = this.#volume.disk.isEmpty;
+    const others = this.isFirstLaunch ? [] : this.#kept.filter((one) => one !== version);
     this.#kept = [...others, version];
     return version;
   }

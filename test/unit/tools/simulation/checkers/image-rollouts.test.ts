@@ -1,10 +1,11 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { DriverEntry } from '../../../../../src/cluster/shared/effects.ts';
 import { ImageRolloutChecker } from '../../../../../src/tools/simulation/checkers/image-rollouts.ts';
+import { healAtMs } from '../../../../../src/tools/simulation/draw.ts';
 import { imageVersions } from '../../../../../src/tools/simulation/images/etcd-image.ts';
 import { machineAt, settledWorld } from './run-world.ts';
 
-const { first, minor } = imageVersions;
+const { first, patch, minor } = imageVersions;
 
 /** The checker sees only the steps that a test gives it. */
 async function rolloutWorld(size: number) {
@@ -65,4 +66,23 @@ test('each rollout allows one request, whose result may arrive twice', async () 
   request(minor);
   accept(minor);
   expect(found()).toEqual([`liveness: etcd ${minor} was requested without another rollout`]);
+});
+
+test('the first launch of a replaced member is no change of version, but later ones are', async () => {
+  const { world, checker, found } = await rolloutWorld(1);
+  const { image, disk } = machineAt(world, 0);
+  const isEmpty = vi.spyOn(disk, 'isEmpty', 'get');
+  const launch = (version: string, isReplaced = false) => {
+    isEmpty.mockReturnValue(isReplaced);
+    image?.launch({ settings: { version }, isVersionChange: true } as never);
+    checker.check(world);
+  };
+  checker.check(world);
+  vi.spyOn(world.time, 'nowMs').mockReturnValue(healAtMs + 1);
+  launch(patch);
+  launch(first, true);
+  launch(minor);
+  expect(found()).toEqual([]);
+  launch(patch);
+  expect(found()).toEqual(['liveness: etcd on n1 keeps changing its version']);
 });
