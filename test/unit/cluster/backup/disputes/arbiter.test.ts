@@ -152,7 +152,7 @@ test.each(defects)('S38: the log continues from another member: %j', async (writ
 test.each([
   ['all are behind', [lower, lower, lower], reverted],
   ['all have other changes', [otherChanges, otherChanges, otherChanges], reverted],
-  ['some have caught up', [lower, otherChanges, otherChanges], reverted],
+  ['some have caught up', [otherChanges.slice(0, 2), otherChanges, otherChanges], reverted],
   ['one was not reverted', [lower, lower, stored], { ...disputed, offersUndo: true }],
   ['one has the first snapshot', [damaged, damaged, stored], disputed],
   [
