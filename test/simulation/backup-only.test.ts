@@ -169,6 +169,33 @@ test('S38: damage after a connection was compared is not taken for a rollback', 
   expect([result.violations, result.knownRisks]).toEqual([[], []]);
 });
 
+test('S38: a damaged member is not backed up after a reboot next to a clone', async () => {
+  const { violations, knownRisks } = await runBackupScenario({
+    seed: 31800034,
+    backup: {
+      ...{ ...usual, size: 3, delayMs: 3_000, snapshotEveryMs: 60_000, keepCount: 3 },
+      ...{ workload: 'mixed', scanMs: 20 },
+    },
+    faults: [
+      { kind: 'value-damaged', atMs: 22_569, forMs: 4_000, machines: [0], strength: 0.58 },
+      { kind: 'clone', atMs: 64_407, forMs: 534, machines: [0], strength: 0.71 },
+      { kind: 'reboot-loop', atMs: 115_077, forMs: 11_470, machines: [0], strength: 0.4844 },
+    ],
+  });
+  expect([violations, knownRisks]).toEqual([[], ['shared-store']]);
+});
+
+test("S38: an idle clone's backup does not vouch for its original's later writes", async () => {
+  const faults = [
+    { ...fault('clone', 15, 16, 0.3), forMs: 534 },
+    fault('value-damaged', 36, 40),
+    fault('reboot-loop', 40, 41),
+  ];
+  const backup = { ...usual, size: 3, delayMs: 3_000 };
+  const { violations, knownRisks } = await runBackupScenario({ seed: 1, backup, faults });
+  expect([violations, knownRisks]).toEqual([[], ['shared-store']]);
+});
+
 test('S26: no time gives the unverified changes of a cluster that was reverted', async () => {
   const result = await runBackupScenario(drawBackupScenario(31_781_014));
   expect(result.violations, failureLines(result).join('\n')).toEqual([]);

@@ -23,6 +23,8 @@ export interface SnapshotCase extends SegmentSource {
   /** S30: the backup continues without this snapshot. */
   readonly isOptional?: boolean;
   readonly isContinuous?: boolean;
+  /** The last revision of the lineage before that of `history`, if the snapshot starts another. */
+  readonly earlierRevision?: number;
   /** Absent for a member that has stopped. */
   readonly member?: { readonly endpoint: EtcdEndpoint; readonly arbiter: Arbiter } | undefined;
 }
@@ -43,7 +45,8 @@ export async function judgeSnapshot(
   snapshotCase: SnapshotCase,
 ): Promise<Contradiction | undefined> {
   const { keys, sizeBytes, end } = scanned;
-  const { entries, history, isContinuous, isOptional, member, signal } = snapshotCase;
+  const { entries, history, isContinuous, isOptional, earlierRevision = 0 } = snapshotCase;
+  const { member, signal } = snapshotCase;
   const [newest] = history;
   if (newest === undefined) return undefined;
   const open = openDispute(entries, newest.lineage);
@@ -52,7 +55,9 @@ export async function judgeSnapshot(
   // Without a change log, etcd compacts between any two snapshots, and each would cost two reads.
   const followsGap =
     isContinuous && !isOptional && digestsIn(end).every(({ revision }) => revision < keys.first);
-  const needsSecondMember = judged ? !judged.isDisputed : followsGap;
+  // The history may be that of an idle clone, which says nothing about this cluster's later writes.
+  const isOvertaken = earlierRevision > end.point.revision;
+  const needsSecondMember = judged ? !judged.isDisputed : followsGap || isOvertaken;
   if (member && needsSecondMember) {
     const snapshot = { endpoint: member.endpoint, keys, sizeBytes, signal };
     const isRevert = judged?.isRevert ?? false;

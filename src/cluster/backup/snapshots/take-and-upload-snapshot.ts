@@ -1,4 +1,4 @@
-import { latestHistoryOf } from '../../../../machines/backup/graph/graph.ts';
+import { externalLineages, latestHistoryOf } from '../../../../machines/backup/graph/graph.ts';
 import { openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
 import { lineageBefore, originOf } from '../../../../machines/backup/graph/series.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
@@ -74,6 +74,7 @@ export async function takeAndUploadSnapshot(
   const before = lineageBefore(seen.entries, lineage, external, request.refutedLineage);
   const compared = { ...request, lineage: before };
   const { storedEnd, ...changes } = await lastStoredChanges(snapshots, compared);
+  const earlierRevision = before === lineage ? 0 : await revisionBefore(snapshots, compared);
   const past = { ...storedLineageState(seen, lineage), ...changes };
   const cluster = await checkedClusterRecord(request);
   const parent = cluster.parent ?? null;
@@ -113,6 +114,7 @@ export async function takeAndUploadSnapshot(
         request.isRevertRuledOut ?? continuesRun(request.run ?? null, storedEnd?.run),
       isOptional: request.trigger === 'request' || request.hasRunningLog === true,
       isContinuous: config.backupDelayMs !== null,
+      earlierRevision,
       member: request.arbiter && { endpoint, arbiter: request.arbiter },
     },
     storedEnd,
@@ -193,6 +195,19 @@ async function lastStoredChanges(
   const upTo = lastRevisionIn([...changeLogs.values()].flat());
   const differ = latest.some(({ id }) => id === abandonedId);
   return { storedEnd, changes: { upTo, differ } };
+}
+
+/** Returns the last stored revision of the lineage that precedes this one in its cluster, or 0. */
+async function revisionBefore(
+  { config, catalogue }: OpenSnapshots,
+  { seen, lineage, external, signal }: TakeRequest,
+): Promise<number> {
+  const all = externalLineages(seen.entries).filter((one) => one.clusterId === external?.clusterId);
+  const earlier = all.find((_, at) => all[at - 1]?.name === lineage);
+  if (earlier === undefined) return 0;
+  const records = config.backupDelayMs === null ? [] : earlier.snapshots.map((one) => one.record);
+  const logs = await listLatestChangeLogs(catalogue.store.objects, records, { signal });
+  return Math.max(earlier.newest.record.revision, lastRevisionIn([...logs.values()].flat()));
 }
 
 function rollbackMessage(
