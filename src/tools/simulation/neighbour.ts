@@ -1,3 +1,4 @@
+import type { NodeStatus } from '../../../machines/facts.ts';
 import { clusterRecordKey } from '../../adapters/etcd/e2d-keys/keys.ts';
 import { createGossip } from '../../adapters/gossip/gossip.ts';
 import { PeerGossip } from '../../cluster/peers/peer-gossip.ts';
@@ -9,6 +10,7 @@ import type { SimulatedMachine } from './simulated-machine.ts';
 import type { World } from './world.ts';
 
 const gossipPort = 7980;
+const probeEveryMs = 1_000;
 
 interface UnrelatedEtcdOptions {
   readonly host: string;
@@ -91,14 +93,22 @@ export function startNeighbourNode(
     },
     { clock: time, random: world.random.fork(), transport },
   );
-  void PeerGossip.start(name, pool).then((gossip) =>
+  // Our nodes may join it by mistake, and then take its quorum with them.
+  const hasQuorum = () => {
+    const member = world.etcd.listenerAt(clientUrl)?.member;
+    return !member || member.config.voters.length <= 1 || member.leaderId !== null;
+  };
+  const announceChanges = (gossip: PeerGossip, announced?: NodeStatus) => {
+    const status = hasQuorum() ? 'running' : 'starting';
+    time.setTimeout(() => announceChanges(gossip, status), probeEveryMs);
+    if (status === announced) return;
     gossip.announce({
       nodeId: `${number}`.padStart(12, '0'),
       name,
       peerUrl: `http://${host}:2390`,
       clientUrl,
       requiredSize,
-      status: 'running',
+      status,
       data: 'readable',
       clusterId,
       lineage,
@@ -106,8 +116,9 @@ export function startNeighbourNode(
       unreachable: [],
       etcdVersion: '3.6.14',
       e2dVersion: '0.0.0',
-    }),
-  );
+    });
+  };
+  void PeerGossip.start(name, pool).then((gossip) => announceChanges(gossip));
   return () => {
     if (stays) return;
     time.end();

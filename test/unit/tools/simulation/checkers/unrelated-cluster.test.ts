@@ -68,3 +68,18 @@ test.each([
     expect([violationsIn(world).length, [...world.knownRisks]]).toEqual([count, risks]);
   },
 );
+
+test('a neighbour announces quorum only while it has it', async () => {
+  const run = emptyWorld();
+  const { world } = run;
+  const machine = machineAt(world, 0);
+  const announced = () => machine.e2dProcess?.node.driver.snapshot.context.peers[0]?.status;
+  startNeighbourNode(world, { requiredSize: 5, stays: true });
+  machine.startE2d();
+  await run.pass(10_000);
+  expect(announced()).toBe('running');
+  const endpoint = world.etcd.endpoint('10.0.0.1', clientUrl);
+  await resultOf(run, endpoint.addMember(['http://10.0.7.1:2380']));
+  await run.pass(10_000);
+  expect(announced()).toBe('starting');
+});
