@@ -282,6 +282,17 @@ test('S38: a snapshot asks the members that its change log could not reach', asy
   expect(await outcome()).toMatchObject({ asks: false, verdicts: ['0/1-damaged'] });
 });
 
+test('S38: a member that has become unreachable keeps its vote', async () => {
+  const { set, clusterIds, writerAt, outcome } = await backedUp(3);
+  set(damaged, otherChanges, otherChanges);
+  clusterIds[2] = 'c2';
+  const writer = writerAt(0);
+  await writer.follow();
+  clusterIds.splice(1, 2, 'c2', 'c1');
+  await writer.take();
+  expect(await outcome()).toMatchObject({ verdicts: ['0/1-damaged'] });
+});
+
 test('S28: a dispute ends when all members confirm the new history', async () => {
   const { set, clusterIds, writerAt, outcome } = await backedUp(3);
   set(damaged, damaged, damaged);
