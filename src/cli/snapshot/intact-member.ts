@@ -1,13 +1,11 @@
-import type { MemberId } from '../../../machines/facts.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
-import {
-  pooledMembers,
-  seatOf,
-  withOtherVoters,
-} from '../../cluster/backup/disputes/other-members.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { Arbiter } from '../../cluster/backup/disputes/arbiter.ts';
+import { DamagedMemberError } from '../../cluster/backup/disputes/damaged-member-error.ts';
+import { pooledMembers, seatOf } from '../../cluster/backup/disputes/other-members.ts';
 
 /** S38: a file or another backup store has no verdicts, so those in the node's status decide. */
 export async function intactMember(
@@ -17,18 +15,23 @@ export async function intactMember(
 ): Promise<EtcdEndpoint> {
   const names = report?.snapshots?.health?.damagedMembers ?? [];
   if (names.length === 0) return own;
-  const seat = await seatOf(own, signal);
-  const isDamaged = (memberId: MemberId) =>
-    seat.voters.some((voter) => voter.id === memberId && names.includes(memberName(voter)));
-  if (!isDamaged(seat.memberId)) return own;
-  const other = await withOtherVoters(pooledMembers(endpoints), { ...seat, signal }, async (all) =>
-    all.find(({ memberId, hasQuorum }) => hasQuorum && !isDamaged(memberId)),
-  );
+  const { clusterId, voters } = await seatOf(own, signal);
+  const damaged = voters.filter((voter) => names.includes(memberName(voter))).map(({ id }) => id);
+  const otherMembers = pooledMembers(endpoints);
+  const arbiter = new Arbiter({ otherMembers, clock: systemClock, onProblem: warn });
+  await arbiter.verdicts.record(damaged, { clusterId, isDamaged: true, signal });
+  const intact = await arbiter
+    .withIntactMember(own, signal, async (member) => member)
+    .catch((error: unknown) => {
+      if (error instanceof DamagedMemberError) return null;
+      throw error;
+    });
+  if (intact === own) return own;
   const cause = `The member at ${own.url} is damaged (S38)`;
   warn(
-    other
-      ? `${cause}, so the snapshot is taken from ${other.endpoint.url}.`
+    intact
+      ? `${cause}, so the snapshot is taken from ${intact.url}.`
       : `${cause}, and no intact member answers. The snapshot may have damaged values.`,
   );
-  return other?.endpoint ?? own;
+  return intact ?? own;
 }

@@ -22,7 +22,8 @@ import { MemberVerdicts } from './verdict-store.ts';
 import { collectVotes, revisionToCompare, type VoteDeps, verifiedPartOf } from './votes.ts';
 
 export interface ArbiterDeps extends VoteDeps {
-  readonly open: () => Promise<OpenSnapshots>;
+  /** Without it, the verdicts stay in memory. */
+  readonly open?: () => Promise<OpenSnapshots>;
   /** Without it, no other member can be asked. */
   readonly otherMembers?: OtherMembers | undefined;
 }
@@ -97,7 +98,7 @@ export class Arbiter {
 
   /** Throws `DamagedMemberError` for a member that is already known to be damaged. */
   async refuseDamaged(endpoint: EtcdEndpoint, signal: AbortSignal): Promise<void> {
-    this.verdicts.note((await this.#deps.open()).catalogue.lastListing);
+    this.verdicts.note((await this.#deps.open?.())?.catalogue.lastListing);
     if (this.verdicts.damaged.length > 0 && this.isDamaged(await seatOf(endpoint, signal)))
       throw new DamagedMemberError(endpoint.url);
   }

@@ -22,6 +22,7 @@ import { collectVotes, verifiedPartOf } from './votes.ts';
 const [firstPauseMs, longestPauseMs] = [30_000, 3_600_000];
 
 interface ReviewDeps extends ArbiterDeps {
+  readonly open: NonNullable<ArbiterDeps['open']>;
   readonly verdicts: MemberVerdicts;
   /** Called when the members have outvoted the source of a disputed history. */
   readonly onOverruled: () => void;

@@ -13,10 +13,10 @@ import type { StoreView } from '../open-snapshots.ts';
 
 /** S38: the members that are known to be damaged. The backup store tells all other writers. */
 export class MemberVerdicts {
-  readonly #open: () => Promise<StoreView>;
+  readonly #open: (() => Promise<StoreView>) | undefined;
   #latest: readonly MemberVerdict[] = [];
 
-  constructor(open: () => Promise<StoreView>) {
+  constructor(open?: () => Promise<StoreView>) {
     this.#open = open;
   }
 
@@ -45,9 +45,11 @@ export class MemberVerdicts {
       const last = this.#latest.find((v) => v.clusterId === clusterId && v.memberId === memberId);
       if ((last?.isDamaged ?? false) === isDamaged) continue;
       const verdict = { clusterId, memberId, isDamaged, number: (last?.number ?? 0) + 1 };
-      const { catalogue, keys } = await this.#open();
-      const name = memberVerdictKey(verdict);
-      await createSignedMarker(catalogue.store.objects, name, { keys, signal });
+      if (this.#open) {
+        const { catalogue, keys } = await this.#open();
+        const name = memberVerdictKey(verdict);
+        await createSignedMarker(catalogue.store.objects, name, { keys, signal });
+      }
       this.note({ verdicts: [verdict] });
     }
   }
