@@ -3,6 +3,7 @@ export const resources = {
   claims: 'persistentvolumeclaims',
   definitions: 'apiextensions.k8s.io/customresourcedefinitions',
   endpoints: 'services/endpoints',
+  namespaces: 'namespaces',
   services: 'services/specs',
   volumes: 'persistentvolumes',
 } as const;

@@ -16,6 +16,12 @@ export const undoRules = {
   allocations: ['ipaddresses', 'ranges'],
   /** Every namespace gets these, without a manager that shows who created them. */
   defaults: ['serviceaccounts/default', 'configmaps/kube-root-ca.crt'],
+  /** Kubernetes creates this again as soon as the deletion of its namespace is cancelled. */
+  defaultAccount: 'serviceaccounts/default',
+  /** A controller empties these in passes, with a request or two for each resource. */
+  sweep: { resources: [resources.namespaces, resources.definitions], passMs: 10_000 },
+  /** The kubelet stops these as soon as they are marked, so that cannot be cancelled. */
+  stoppedWhenMarked: ['pods'],
   /** Helm updates this Secret before it uninstalls a release, and deletes it afterwards. */
   helm: { manager: 'helm', record: /^sh\.helm\.release\.v1\..+\.v\d+$/ },
   /** Kubernetes and k3s keep their keys here by default, whichever prefix was given. */
@@ -34,6 +40,21 @@ export function isReaction({ resource, name }: ObjectKey, isCreated: boolean): b
     undoRules.allocations.some((one) => one === resource) ||
     (isCreated && undoRules.defaults.some((one) => one === `${resource}/${name}`))
   );
+}
+
+export function isDefaultAccount({ resource, name }: ObjectKey): boolean {
+  return `${resource}/${name}` === undoRules.defaultAccount;
+}
+
+/** Tells whether Kubernetes deletes the contents of this object before the object itself. */
+export function isSwept(key: string): boolean {
+  const directory = key.slice(0, key.lastIndexOf('/'));
+  return undoRules.sweep.resources.some((resource) => directory.endsWith(`/${resource}`));
+}
+
+export function isStoppedWhenMarked(key: string, root: string): boolean {
+  const resource = parseObjectKey(key, root)?.resource;
+  return undoRules.stoppedWhenMarked.some((one) => one === resource);
 }
 
 export function isReleaseRecord(object: ObjectKey | null): boolean {

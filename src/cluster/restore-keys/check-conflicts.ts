@@ -13,6 +13,7 @@ import {
   type ObjectKey,
   parseObjectKey,
 } from '../../adapters/kubernetes/storage-key.ts';
+import { isDefaultAccount } from '../../adapters/kubernetes/undo-rules.ts';
 import {
   addWarning,
   cancelsDeletion,
@@ -160,7 +161,7 @@ const accountWarning =
 
 async function checkNamespace(object: PlannedObject, check: Check): Promise<void> {
   const { resource, name, planned } = object;
-  const namespace = resource === 'namespaces' ? name : object.namespace;
+  const namespace = resource === resources.namespaces ? name : object.namespace;
   if (namespace === null) return;
   const key = namespaceKey(namespace, check.root);
   if (key === planned.key && planned.stored.object === undefined && planned.stored.version > 1) {
@@ -173,7 +174,7 @@ async function checkNamespace(object: PlannedObject, check: Check): Promise<void
   const [live, ofNamespace] = [await check.liveValue(key), check.planned.get(key)];
   if (ofNamespace !== undefined && cancelsDeletion(ofNamespace)) {
     if (ofNamespace !== planned) planned.needs = ofNamespace;
-    if (resource === 'serviceaccounts' && name === 'default' && planned.live === undefined) {
+    if (isDefaultAccount(object) && planned.live === undefined) {
       planned.verdict = { action: 'skip', reason: 'recreated' };
       addWarning(planned, accountWarning);
     }

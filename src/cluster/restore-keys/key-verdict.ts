@@ -4,8 +4,7 @@ import {
   isKubernetesValue,
   isMarkedForDeletion,
 } from '../../adapters/kubernetes/object-summary.ts';
-import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
-import { isKubernetesKey } from '../../adapters/kubernetes/undo-rules.ts';
+import { isKubernetesKey, isStoppedWhenMarked } from '../../adapters/kubernetes/undo-rules.ts';
 import { contentAt } from '../../adapters/kubernetes/value-content.ts';
 import type {
   LiveSummary,
@@ -89,7 +88,8 @@ async function checkUndo(
     return isDependent ? skip('terminating') : { action: 'refuse', reason: 'terminating', message };
   }
   if (now === (await contentAt(key, stored.value, root)).digest) return skip('unchanged');
-  if (live && isMarkedForDeletion(live) && isPod(key, root)) return stillDeleting(key, live, root);
+  if (live && isMarkedForDeletion(live) && isStoppedWhenMarked(key, root))
+    return stillDeleting(key, live, root);
   if (isUntouched || overwrite) return null;
   return conflict('It was changed again since. To discard that change, pass --overwrite.');
 }
@@ -99,13 +99,9 @@ function mayBelongToKubernetes(key: string, value: InspectedValue, root: string)
   return isKubernetesValue(value) || isKubernetesKey(key, root);
 }
 
-function isPod(key: string, root: string): boolean {
-  return parseObjectKey(key, root)?.resource === 'pods';
-}
-
 /** S37: waiting can lose a volume, so it is advised only for a Pod, which the kubelet stops anyway. */
 export function stillDeleting(key: string, live: LiveSummary, root: string): Verdict {
-  const advice = isPod(key, root)
+  const advice = isStoppedWhenMarked(key, root)
     ? 'The deletion of a Pod cannot be cancelled. Wait until it is gone.'
     : 'To cancel the deletion now, pass --overwrite. If it finishes, data may be destroyed.';
   const message = `Kubernetes is still deleting it.${describeFinalizers(live)} ${advice}`;

@@ -11,6 +11,7 @@ import {
   isMarkedForDeletion,
   ownersOf,
 } from '../../adapters/kubernetes/object-summary.ts';
+import { isSwept, undoRules } from '../../adapters/kubernetes/undo-rules.ts';
 import { systemClock } from '../../base/clock/clock.ts';
 import { pause } from '../../base/clock/pause.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
@@ -32,8 +33,6 @@ type Context = Pick<RestoreContext, 'keys' | 'signal' | 'warn' | 'inform'>;
 /** The garbage collector usually acts within a second, but its requests are rate-limited. */
 const checkAfterMs = 5_000;
 const maxChecks = 12;
-/** One pass over a namespace sends a request or two for each resource. */
-const sweepMs = 10_000;
 
 /**
  * Writes the planned keys, and then checks that Kubernetes keeps them. A key that is not written,
@@ -65,14 +64,11 @@ export async function putBack(
  * passes. The pass that is under way would delete the restored contents again.
  */
 async function cancelSweeps(groups: readonly KeyGroup[], context: Context): Promise<void> {
-  const swept = groups
-    .flat()
-    .filter(cancelsDeletion)
-    .filter(({ key }) => /\/(namespaces|customresourcedefinitions)\/[^/]+$/.test(key));
+  const swept = groups.flat().filter((one) => cancelsDeletion(one) && isSwept(one.key));
   if (swept.length === 0) return;
   await writeKeys(swept, context.keys);
   context.inform('Waiting for Kubernetes to notice that the deletion is cancelled.');
-  await pause(sweepMs, systemClock, context.signal);
+  await pause(undoRules.sweep.passMs, systemClock, context.signal);
   context.warn(
     'Objects that Kubernetes deleted after the preview are not restored. To check for them, run ' +
       'this command again with --dry-run, and look at the list of "e2d undo".',

@@ -1,4 +1,5 @@
 import { parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
+import { isStoppedWhenMarked } from '../../../adapters/kubernetes/undo-rules.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import { catchUpWithCluster } from '../await-backup.ts';
 import { readBeforeDeletion } from '../find-deletion.ts';
@@ -53,8 +54,7 @@ export async function readUndoSource(
   const written = new Map(deletions);
   for (const [key, revisions] of own) {
     // A Pod is marked before it is deleted, and the classification does not decode it.
-    const [marked = Infinity] =
-      parseObjectKey(key, root)?.resource === 'pods' ? (written.get(key) ?? []) : [];
+    const [marked = Infinity] = isStoppedWhenMarked(key, root) ? (written.get(key) ?? []) : [];
     written.set(key, marked < (revisions[0] ?? 0) ? [marked, ...revisions] : revisions);
   }
   const histories = await readKeyHistories(written, { first, root }, context);
