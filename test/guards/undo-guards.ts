@@ -2,6 +2,7 @@ import type { Guard } from './guard.ts';
 
 const file = 'test/unit/cluster/restore-keys/dangerous-writes.test.ts';
 const ofUndo = 'test/unit/cluster/restore-keys/undo.test.ts';
+const ofCommand = 'test/unit/cli/undo/gaps.heavy.mocks.test.ts';
 
 export const undoGuards: readonly Guard[] = [
   {
@@ -53,5 +54,25 @@ export const undoGuards: readonly Guard[] = [
     find: 'isKubernetesValue(value) || isKubernetesKey(key, root)',
     without: 'false',
     caughtBy: { file: ofUndo, test: 'never deletes a Kubernetes object' },
+  },
+  {
+    id: 'S39-replaced-is-not-created',
+    rule: 'S39',
+    guard: 'a key that was deleted and written again does not count as created',
+    prevents: '--delete-created deletes a key that existed before the mistake.',
+    file: 'src/cluster/restore-keys/undo/nearby-writes.ts',
+    find: 'new Set(deletions.values())',
+    without: 'new Set()',
+    caughtBy: { file: ofCommand, test: 'does not count as created' },
+  },
+  {
+    id: 'S39-undated-writes',
+    rule: 'S39',
+    guard: 'writes that reached the backup late are not grouped',
+    prevents: 'All good writes from a stop of the backup are reverted with the mistake.',
+    file: 'src/cluster/restore-keys/undo/group-actions.ts',
+    find: '(previous.isUndated || this.#last.isUndated)',
+    without: 'false',
+    caughtBy: { file: ofCommand, test: 'have no time, and are not grouped' },
   },
 ];

@@ -85,7 +85,7 @@ export async function applyKeys(task: KeyTask, context: KeyRun): Promise<number>
   const details = await progress.during('Checking', () => task.review(groups.flat()));
   const rows = [groups.flat(), task.missing ?? []].flat();
   const [isDryRun, isJson] = [isOn('dry-run', invocation), isOn('json', invocation)];
-  const listsAll = isDryRun || isVerbose(invocation);
+  const listsAll = listsAllKeys(invocation);
   const preview = () => [task.heading, details, renderPreview(rows, { listsAll })].flat();
   if (!isDryRun) for (const text of preview()) terminal.err(text);
   else if (!isJson) await print([...preview(), 'Dry run: nothing was changed.\n'], context);
@@ -103,6 +103,10 @@ export async function applyKeys(task: KeyTask, context: KeyRun): Promise<number>
   }
   if (refused.length === 0) return 0;
   throw incompleteError(refused, task, context);
+}
+
+export function listsAllKeys(invocation: Invocation): boolean {
+  return isOn('dry-run', invocation) || isVerbose(invocation);
 }
 
 function incompleteError(refused: readonly KeyRow[], task: KeyTask, context: KeyRun): E2dError {

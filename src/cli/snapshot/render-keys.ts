@@ -25,24 +25,23 @@ export function renderPreview(
   rows: readonly KeyRow[],
   { listsAll }: { readonly listsAll: boolean },
 ): readonly string[] {
-  const limit = listsAll ? Infinity : maxListedKeys;
   const withAction = (action: Verdict['action']) =>
     rows.filter(({ verdict }) => verdict.action === action);
   const skipped = Object.entries(skipTexts).map(([reason, text]) => {
     const keys = rows.filter(
       ({ verdict }) => verdict.action === 'skip' && verdict.reason === reason,
     );
-    return section('will skip', `: ${text}`, keys, limit);
+    return section('will skip', `: ${text}`, keys, listsAll);
   });
   const warned = groupByMessage(rows, ({ verdict, warnings }) =>
     verdict.action === 'refuse' ? [] : warnings,
   );
   return [
-    section('will create', '', withAction('create'), limit),
-    section('will overwrite', '', withAction('overwrite'), limit),
-    section('will delete', '', withAction('delete'), limit),
+    section('will create', '', withAction('create'), listsAll),
+    section('will overwrite', '', withAction('overwrite'), listsAll),
+    section('will delete', '', withAction('delete'), listsAll),
     skipped.flat(),
-    [...warned].flatMap(([text, keys]) => section('warning', `. ${text}`, keys, limit)),
+    [...warned].flatMap(([text, keys]) => section('warning', `. ${text}`, keys, listsAll)),
     renderRefusals(rows, 'cannot restore'),
   ].flat();
 }
@@ -52,9 +51,7 @@ export function renderRefusals(rows: readonly KeyRow[], label: string): string {
   const refused = groupByMessage(rows, ({ verdict }) =>
     verdict.action === 'refuse' ? [verdict.message] : [],
   );
-  return [...refused]
-    .flatMap(([text, keys]) => section(label, `. ${text}`, keys, Infinity))
-    .join('');
+  return [...refused].flatMap(([text, keys]) => section(label, `. ${text}`, keys, true)).join('');
 }
 
 /** Returns the deletions before and after the one that the restore undoes. */
@@ -95,8 +92,8 @@ export function renderSource(source: KeySource): string {
   ].join('');
 }
 
-function laterChangeOf(verdict: Verdict): string {
-  if (verdict.action !== 'refuse' || verdict.laterChange === undefined) return '';
+function laterChangeOf(verdict: Verdict | undefined): string {
+  if (verdict?.action !== 'refuse' || verdict.laterChange === undefined) return '';
   const { kind, time, revision, likelyWriter } = verdict.laterChange;
   const by = likelyWriter === null ? '' : `, probably by ${sanitize(likelyWriter)}`;
   return `  (${kind === 'put' ? 'written' : 'deleted'} at ${time}, revision ${revision}${by})`;
@@ -113,8 +110,14 @@ function groupByMessage(rows: readonly KeyRow[], messagesOf: (row: KeyRow) => re
   return groups;
 }
 
-function section(label: string, text: string, rows: readonly KeyRow[], limit: number): string[] {
+export function section(
+  label: string,
+  text: string,
+  rows: readonly { readonly key: string; readonly verdict?: Verdict }[],
+  listsAll: boolean,
+): string[] {
   if (rows.length === 0) return [];
+  const limit = listsAll ? Infinity : maxListedKeys;
   const keys = Array.from(inBatches(rows.slice(0, limit), rowsPerPiece), (batch) =>
     batch.map(({ key, verdict }) => `  ${printableKey(key)}${laterChangeOf(verdict)}\n`).join(''),
   );

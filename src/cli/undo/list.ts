@@ -27,14 +27,14 @@ export async function printActions(
   const actions = list.actions.filter(
     ({ writes, contents }) => writes.some(({ key }) => matches(key)) || [...contents].some(matches),
   );
-  printWarnings(gapWarnings(list), invocation);
+  printWarnings([...gapWarnings(list), ...undatedWarning(actions)], invocation);
   if (isOn('json', invocation)) {
     terminal.out(`${JSON.stringify(listAsJson({ ...list, actions }, root), null, 2)}\n`);
     return;
   }
   const rows = actions.map((action) => [
     idOf(action),
-    utcSeconds(action.startMs),
+    action.isUndated ? 'unknown' : utcSeconds(action.startMs),
     writerOf(action) ?? '-',
     describeAction(action, root),
   ]);
@@ -60,6 +60,14 @@ function gapWarnings({ start, gaps }: ActionList): readonly string[] {
   ];
 }
 
+function undatedWarning(actions: readonly Action[]): readonly string[] {
+  if (!actions.some(({ isUndated }) => isUndated)) return [];
+  return [
+    'Some writes were made while the backup was stopped or behind, so their time is unknown, and ' +
+      'each transaction is listed separately. To undo several, pass a period of revisions.',
+  ];
+}
+
 function listAsJson({ actions, gaps, start, end }: ActionList, root: string) {
   return {
     startsAtRevision: start?.record.revision ?? null,
@@ -71,10 +79,11 @@ function listAsJson({ actions, gaps, start, end }: ActionList, root: string) {
 
 function actionAsJson(action: Action, root: string) {
   const { deleted, changed, created } = effectsOf(action);
+  const timeOf = (ms: number) => (action.isUndated ? null : new Date(ms).toISOString());
   return {
     id: idOf(action),
-    time: new Date(action.startMs).toISOString(),
-    endTime: new Date(action.endMs).toISOString(),
+    time: timeOf(action.startMs),
+    endTime: timeOf(action.endMs),
     likelyWriter: writerOf(action),
     summary: describeAction(action, root),
     deleted: [...deleted, ...action.contents].map(keyAsJson),

@@ -4,13 +4,15 @@ import { keyNamed } from '../../cluster/backup/key-history/key-names.ts';
 import { inBatches } from '../../cluster/restore-keys/in-batches.ts';
 import { addWarning, isWritten, type PlannedKey } from '../../cluster/restore-keys/key-plan.ts';
 import { printableKey, type Selector } from '../../cluster/restore-keys/selector.ts';
+import type { Write } from '../../cluster/restore-keys/undo/classify-writes.ts';
 import { findAction, findWrites } from '../../cluster/restore-keys/undo/find-actions.ts';
+import { findNearbyWrites } from '../../cluster/restore-keys/undo/nearby-writes.ts';
 import type { Period } from '../../cluster/restore-keys/undo/period-writes.ts';
 import { awaitLaterChanges, readUndoSource } from '../../cluster/restore-keys/undo/undo-source.ts';
 import { countOf } from '../output/amounts.ts';
 import { commandFlag, isOn } from '../own-flags.ts';
-import { applyKeys, type KeyRun, type KeyTask } from '../snapshot/apply-keys.ts';
-import { line } from '../snapshot/render-keys.ts';
+import { applyKeys, type KeyRun, type KeyTask, listsAllKeys } from '../snapshot/apply-keys.ts';
+import { keyAsJson, line, section } from '../snapshot/render-keys.ts';
 import { describeAction } from './describe-action.ts';
 
 const discardsWarning = 'It was changed again since, and that change will be discarded.';
@@ -26,7 +28,7 @@ export async function revert(
   // What Kubernetes recreates, such as the pods of a Deployment, counts only if it is named.
   const named = new Set(given.selection.names.map(keyNamed));
   const selector = { ...given, isExplicit: (key: string) => named.has(key) };
-  const { action, writes, values, outcomes } = await progress.during('Reading', async () => {
+  const read = await progress.during('Reading', async () => {
     const backup = await awaitLaterChanges(
       selector,
       commandFlag('wait', invocation) as number,
@@ -34,34 +36,61 @@ export async function revert(
     );
     if (typeof target !== 'string') {
       const found = await findWrites(target, selector, backup);
-      return { ...found, ...(await readUndoSource(found, selector, backup)), action: null };
+      const source = await readUndoSource(found, selector, backup);
+      return { ...source, writes: found.writes, routine: [], action: null };
     }
-    const found = await findAction(target, root, backup);
-    return { ...found, ...(await readUndoSource(found, selector, backup)), action: found };
+    const action = await findAction(target, root, backup);
+    const { deletions, routine } = await findNearbyWrites(action, root, backup);
+    const writes = [...deletions, ...action.writes].sort((a, b) => a.revision - b.revision);
+    const source = await readUndoSource({ writes, endMs: action.endMs }, selector, backup);
+    return { ...source, writes, routine, action };
   });
+  const { action, writes, values, outcomes } = read;
   if (values.size === 0) {
     const message = 'There is nothing to undo: those writes left no change in the selected keys.';
     throw new E2dError(message, { code: 'E2D_ACTION_UNKNOWN' });
   }
   const [first = 0, last = 0] = [writes[0]?.revision, writes.at(-1)?.revision];
   const name = typeof target === 'string' ? target : `${first - 1}..${last}`;
+  const routine = describeRoutine(
+    read.routine.filter(({ key }) => selector.matches(key)),
+    { first, last },
+  );
   const task: KeyTask = {
     name: 'undo',
     values,
     options: { selector, outcomes, deletesCreated: isOn('delete-created', invocation) },
     heading: line('undo', action ? `${name}: ${describeAction(action, root)}` : name),
-    fields: { id: name, firstRevision: first, lastRevision: last },
+    fields: { id: name, firstRevision: first, lastRevision: last, routineWrites: routine.json },
     pinned: { args: [name, ...invocation.args], flags: [] },
     async review(keys) {
       for (const planned of keys) {
         if (isWritten(planned) && outcomes.get(planned.key)?.laterChange)
           addWarning(planned, discardsWarning);
       }
-      return isOn('diff', invocation) ? renderDiffs(keys, context) : [];
+      const diffs = isOn('diff', invocation) ? await renderDiffs(keys, context) : [];
+      return [...diffs, ...routine.render(listsAllKeys(invocation))];
     },
     summary: (count, skipped) => `Reverted ${countOf(count, 'key')}, and skipped ${skipped}.`,
   };
   return applyKeys(task, context);
+}
+
+/** Names the writes that an ID leaves out, and the period that has them too. */
+function describeRoutine(
+  writes: readonly Write[],
+  { first, last }: { readonly first: number; readonly last: number },
+) {
+  const rows = [...new Set(writes.map(({ key }) => key))].map((key) => ({ key }));
+  const [from = first, to = last] = [writes[0]?.revision, writes.at(-1)?.revision];
+  const period = `${Math.min(from, first) - 1}..${Math.max(to, last)}`;
+  const text =
+    ': written at the same time, but with a lease or often, which looks routine. To undo those ' +
+    `writes too, pass the period ${period} instead of the ID, with --prefix or --key.`;
+  return {
+    json: rows.length === 0 ? null : { period, keys: rows.map(({ key }) => keyAsJson(key)) },
+    render: (listsAll: boolean) => section('not undone', text, rows, listsAll),
+  };
 }
 
 /** Shows what will be written, and for a conflict what `--overwrite` would write. */

@@ -9,6 +9,7 @@ export interface LiveValue {
   readonly value: Buffer;
   readonly createRevision: Revision;
   readonly modRevision: Revision;
+  readonly leaseId?: LeaseId | undefined;
 }
 
 export interface ConditionalPut {
@@ -120,5 +121,6 @@ function liveValueOf(pair: IKeyValue): LiveValue {
     value: pair.value,
     createRevision: pair.create_revision,
     modRevision: pair.mod_revision,
+    leaseId: pair.lease === '0' ? undefined : pair.lease,
   };
 }

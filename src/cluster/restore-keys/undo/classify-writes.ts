@@ -25,6 +25,8 @@ export const memoryMs = 60_000;
 const routineWrites = 5;
 /** An encrypted object hides its writer, so it gets the one of a write this shortly before. */
 const sameWriterMs = 2_000;
+/** A key with a lease that is deleted this soon after its last write is a lock. */
+const lockMs = 1_000;
 
 export interface Write {
   readonly key: string;
@@ -36,6 +38,8 @@ export interface Write {
 export type Role =
   /** A step of an action. Only steps with the same source can belong to one action. */
   | { readonly is: 'step'; readonly source: Source }
+  /** A deletion that may be the expiry of a lease. It only joins an action that is under way. */
+  | { readonly is: 'expiry'; readonly source: Source }
   /** Kubernetes continues the deletion of the key `cause`. */
   | { readonly is: 'consequence'; readonly cause: string }
   | { readonly is: 'routine' };
@@ -86,9 +90,10 @@ export class WriteClassifier {
       return { key, event, object: parseObjectKey(key, this.#root) };
     });
     const name = commonPrefix(parsed.flatMap(({ key, object }) => (object ? [] : key)));
-    const inPrefix: Role = { is: 'step', source: { kind: 'prefix', name } };
+    const looks = parsed.map(({ key, event, object }) => !object && this.#look(key, event));
     // A transaction is one step, even if some of its writes look routine.
-    const isStep = parsed.some(({ key, event, object }) => !object && !this.#isRoutine(key, event));
+    const is = (['step', 'expiry'] as const).find((one) => looks.includes(one));
+    const inPrefix: Role = is ? { is, source: { kind: 'prefix', name } } : routine;
     const classified: ClassifiedWrite[] = [];
     for (const { key, event, object } of parsed) {
       const kind = event.kind === 'delete' ? 'delete' : event.version === 1 ? 'create' : 'change';
@@ -98,7 +103,7 @@ export class WriteClassifier {
       }
       const content = object && event.kind === 'put' ? await contentOf(event.value) : undefined;
       let role: Role;
-      if (object === null) role = isStep ? inPrefix : routine;
+      if (object === null) role = inPrefix;
       else if (!content || content.markedAt) role = this.#ofDeletion(key, object, content);
       // The API server writes one key at a time, so this is a restore or an undo.
       else if (events.length > 1) role = unknown;
@@ -116,10 +121,16 @@ export class WriteClassifier {
     return classified;
   }
 
-  #isRoutine(key: string, event: StoredEvent): boolean {
-    const previous = this.#recall(key);
-    if (event.kind === 'delete') return previous?.isLeased === true;
-    return event.leaseId !== undefined || this.#isRecent(previous?.timesMs[routineWrites - 1]);
+  /** Judges a write outside Kubernetes by itself. */
+  #look(key: string, event: StoredEvent): 'step' | 'expiry' | 'routine' {
+    const { isLeased = false, timesMs = [] } = this.#recall(key) ?? {};
+    if (event.kind === 'delete') {
+      if (!isLeased) return 'step';
+      return this.#nowMs - (timesMs[0] ?? 0) > lockMs ? 'expiry' : 'routine';
+    }
+    if (event.leaseId !== undefined) return 'routine';
+    // The key's own client would have kept its lease.
+    return !isLeased && this.#isRecent(timesMs[routineWrites - 1]) ? 'routine' : 'step';
   }
 
   #ofDeletion(key: string, object: ObjectKey, content: ValueContent | undefined): Role {
@@ -168,7 +179,7 @@ export class WriteClassifier {
 }
 
 /** Returns the directory that all keys share, up to two levels deep, such as `/app/users/`. */
-function commonPrefix(keys: readonly string[]): string {
+export function commonPrefix(keys: readonly string[]): string {
   let [prefix = ''] = /^\/?(?:[^/]+\/){0,2}/.exec(keys[0] ?? '') ?? [];
   for (const key of keys) {
     while (!key.startsWith(prefix)) prefix = prefix.slice(0, -1).replace(/[^/]*$/, '');

@@ -35,7 +35,7 @@ export async function listActions(
       continue;
     }
     end = { revision: step.revision, timeMs: step.seen.toMs };
-    for (const write of step.writes) grouper.add(write, end.timeMs);
+    for (const write of step.writes) grouper.add(write, step.seen);
   }
   const start = await startAfter(period.since, context);
   return { actions: [...grouper.actions].reverse(), gaps, start, end };

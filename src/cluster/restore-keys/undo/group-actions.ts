@@ -1,18 +1,23 @@
 import { createHash } from 'node:crypto';
+import type { WriteTimeRange } from '../../../../machines/backup/change-log-segments.ts';
 import { parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
 import { isReleaseRecord, undoRules } from '../../../adapters/kubernetes/undo-rules.ts';
 import type { ClassifiedWrite, Source, Write } from './classify-writes.ts';
 
 /** A longer pause ends an action. kubectl and Helm limit their rate, unlike a script. */
-const maxPauseMs = { prefix: 1_000, writer: 3_000, deletion: 3_000, unknown: 3_000 };
+export const maxPauseMs = { prefix: 1_000, writer: 3_000, deletion: 3_000, unknown: 3_000 };
 /** Helm waits this long for hooks and deletions by default. */
 const helmTimeoutMs = 5 * 60_000;
+/** A write that reached the backup this late has no time to group it by. */
+const maxDelayMs = 10_000;
 const checksumRange = 16 ** 6;
 const helm: Source = { kind: 'writer', name: undoRules.helm.manager };
 
 /** Writes that probably belong together. */
 export interface Action {
   readonly source: Source;
+  /** True if the backup learned of it late. Its times then only say when that was. */
+  readonly isUndated: boolean;
   readonly startMs: number;
   endMs: number;
   /** In order, and never empty. */
@@ -38,6 +43,10 @@ export function isDeletion({ kind }: Pick<Write, 'kind'>): boolean {
   return kind === 'delete' || kind === 'mark';
 }
 
+export function isUndated({ fromMs, toMs }: WriteTimeRange): boolean {
+  return toMs - fromMs > maxDelayMs;
+}
+
 /** Groups classified writes, which it takes in order. */
 export class ActionGrouper {
   /** The oldest comes first. */
@@ -48,6 +57,7 @@ export class ActionGrouper {
   readonly #markedBy = new Map<string, Action>();
   /** The actions that began with an update of a release record, by its key. */
   readonly #releases = new Map<string, Action>();
+  #last = { revision: 0, isUndated: false };
 
   constructor(root: string) {
     this.#root = root;
@@ -59,11 +69,17 @@ export class ActionGrouper {
     this.#releases.clear();
   }
 
-  add({ write, role, event }: ClassifiedWrite, atMs: number): void {
-    const { key, revision, kind } = write;
+  add({ write, role, event }: ClassifiedWrite, seen: WriteTimeRange): void {
+    const [{ key, revision, kind }, atMs] = [write, seen.toMs];
     if (role.is === 'consequence' && role.cause !== key)
       this.#markedBy.get(role.cause)?.contents.add(key);
-    if (role.is !== 'step') return;
+    if (role.is !== 'step' && role.is !== 'expiry') return;
+    const previous = this.#last;
+    this.#last = { revision, isUndated: isUndated(seen) };
+    // S39: writes that reached the backup together may have been made hours apart.
+    if (revision !== previous.revision && (previous.isUndated || this.#last.isUndated))
+      this.interrupt();
+    if (role.is === 'expiry' && !this.#running(role.source, atMs)) return;
     if (kind === 'delete') this.#resumeUninstall(key, atMs);
     const action =
       (role.source.kind === 'deletion' ? this.#running(helm, atMs) : undefined) ??
@@ -72,7 +88,8 @@ export class ActionGrouper {
     const hash = createHash('sha256').update(`${revision} ${kind} ${key}`);
     if (event.kind === 'put') hash.update(event.value);
     action.checksum = (action.checksum + hash.digest().readUIntBE(0, 3)) % checksumRange;
-    action.endMs = atMs;
+    // Leases that keep expiring must not keep the action open.
+    if (role.is === 'step') action.endMs = atMs;
     action.writes.push(write);
     if (kind === 'mark') this.#markedBy.set(key, action);
   }
@@ -86,6 +103,7 @@ export class ActionGrouper {
     const contents = new Set<string>();
     const action: Action = {
       source,
+      isUndated: this.#last.isUndated,
       startMs: atMs,
       endMs: atMs,
       writes: [],

@@ -2,7 +2,11 @@ import { rm } from 'node:fs/promises';
 import { onTestFinished, vi } from 'vitest';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import type { EtcdEndpoint } from '../../../../src/adapters/etcd/client/endpoint.ts';
-import type { RawKeys } from '../../../../src/adapters/etcd/client/raw-keys.ts';
+import type {
+  ConditionalPut,
+  LiveValue,
+  RawKeys,
+} from '../../../../src/adapters/etcd/client/raw-keys.ts';
 import * as database from '../../../../src/adapters/etcd/data-dir/database-keys.ts';
 import { withOwnEtcd } from '../../../../src/cli/etcd/own-cluster.ts';
 import { withRawKeys } from '../../../../src/cli/snapshot/live-keys.ts';
@@ -58,12 +62,13 @@ export async function backupOf(...parts: readonly Part[]) {
     ]);
     return { revision, versions: new Map(versions as never) };
   });
-  const written: Record<string, string> = {};
-  const putAll = async (puts: readonly { key: string; value: Uint8Array }[]) => {
-    for (const { key, value } of puts) written[key] = Buffer.from(value).toString();
+  const written: Record<string, string | null> = {};
+  const putAll = async (puts: readonly ConditionalPut[]) => {
+    for (const { key, value } of puts) written[key] = value && Buffer.from(value).toString();
     return '99';
   };
-  const keys = { read: async () => new Map(), scan: () => [], putAll };
+  const live = new Map<string, LiveValue>();
+  const keys = { read: async () => live, scan: () => [], hasLease: async () => true, putAll };
   vi.mocked(catchUpWithCluster).mockImplementation(async (_, context) => context);
   vi.mocked(withOwnEtcd).mockImplementation((_, __, work) => work({} as EtcdEndpoint));
   vi.mocked(withRawKeys).mockImplementation((_, __, work) => work(keys as unknown as RawKeys));
@@ -71,5 +76,7 @@ export async function backupOf(...parts: readonly Part[]) {
     callE2d('snapshot', ...args, '--snapshot-backup-url', `file://${store}`);
   const undo = (...args: readonly string[]) =>
     callE2d('undo', ...args, '--snapshot-backup-url', `file://${store}`);
-  return { call, undo, written };
+  const setLive = (key: string, value: string, fields: Partial<LiveValue> = {}) =>
+    live.set(key, { value: Buffer.from(value), createRevision: '1', modRevision: '1', ...fields });
+  return { call, undo, written, setLive };
 }

@@ -10,8 +10,11 @@ import { buildRecord, NOW_MS, objectsOf } from '../../cluster/backup/listing/bui
 export const second = (count: number) => NOW_MS + count * 1_000;
 export const del = (key: string): StoredEvent => ({ kind: 'delete', key: Buffer.from(key) });
 
+/** With `sinceSecond`, the backup was stopped from then on, and learned of the change late. */
+type Change = StoredEvent & { readonly sinceSecond?: number };
+
 /** A snapshot and the changes after it, keyed by the second in which each was seen. */
-export type StoredHistory = readonly [SnapshotRecord, Readonly<Record<number, StoredEvent>>];
+export type StoredHistory = readonly [SnapshotRecord, Readonly<Record<number, Change>>];
 
 export async function storeOf(...histories: readonly StoredHistory[]): Promise<string> {
   const directory = temporaryDirectory('past');
@@ -21,8 +24,9 @@ export async function storeOf(...histories: readonly StoredHistory[]): Promise<s
       await mkdir(dirname(join(directory, key)), { recursive: true });
       await writeFile(join(directory, key), content);
     }
-    const revisions = Object.entries(changes).map(([count, event], index) => {
-      const seen = { fromMs: second(Number(count)), toMs: second(Number(count)) };
+    const inOrder = Object.entries(changes).sort(([a], [b]) => Number(a) - Number(b));
+    const revisions = inOrder.map(([count, { sinceSecond, ...event }], index) => {
+      const seen = { fromMs: second(sinceSecond ?? Number(count)), toMs: second(Number(count)) };
       return { revision: record.revision + 1 + index, seen, leases: [], events: [event] };
     });
     const { id: snapshotId, lineage, revision } = record;

@@ -52,3 +52,58 @@ test('an ID from before a rollback is refused', async () => {
     err: expect.stringContaining(`no action ${id}`),
   });
 });
+
+const change = (key: string, value: string, fields = {}) =>
+  putOf(key, value, { version: 2, ...fields });
+const newestId = (list: string) => /^\d+-\d+-\w+/m.exec(list)?.[0] ?? '';
+
+test('S39: a key with a lease that a mistake has replaced does not count as created', async () => {
+  const changes = {
+    1: putOf('/p/a', 'good', { leaseId: '7' }),
+    10: del('/p/a'),
+    10.5: putOf('/p/a', 'bad'),
+  };
+  const { undo, written, setLive } = await backupOf([start(0, 10), {}, changes]);
+  setLive('/p/a', 'bad');
+  await undo(newestId((await undo('--since', '10')).out), '--delete-created', '--yes');
+  expect(written).toEqual({ '/p/a': 'good' });
+});
+
+test('S39: names the busy and leased keys that an ID leaves out, and a period with them', async () => {
+  const busy = Object.fromEntries([1, 2, 3, 4, 5].map((at) => [at, change('/p/busy', 'good')]));
+  const changes = {
+    ...busy,
+    8: change('/p/earlier', 'good', { leaseId: '7' }),
+    10: change('/p/busy', 'bad'),
+    10.2: change('/other/a', 'good', { leaseId: '7' }),
+    10.5: del('/p/a'),
+    11: change('/p/leased', 'bad', { leaseId: '7' }),
+    13: change('/p/later', 'good', { leaseId: '7' }),
+  };
+  const before = { '/p/a': 'good', '/p/leased': 'good' };
+  const { undo, written, setLive } = await backupOf([start(0, 10), before, changes]);
+  setLive('/p/busy', 'bad');
+  setLive('/p/leased', 'bad', { leaseId: '7' });
+  const id = newestId((await undo('--since', '10')).out);
+  const { err } = await undo(id, '--yes');
+  expect(err).toMatch(/^not undone +2 keys: .* 16\.\.20 .*\n {2}\/p\/busy\n {2}\/p\/leased\n/m);
+  expect(written).toEqual({ '/p/a': 'good' });
+  expect(JSON.parse((await undo(id, '--dry-run', '--json')).out).routineWrites).toMatchObject({
+    period: '16..20',
+    keys: [{ name: '/p/busy' }, { name: '/p/leased' }],
+  });
+  await undo('16..20', '--prefix', '/p/', '--yes');
+  expect(written).toEqual({ ...before, '/p/busy': 'good' });
+});
+
+test('S39: writes from a stop of the backup have no time, and are not grouped', async () => {
+  const late = (key: string) => ({ ...del(key), sinceSecond: 1 });
+  const changes = { 60: late('/a'), 60.1: late('/b'), 60.2: del('/c'), 60.3: del('/d') };
+  const before = { '/a': 'a', '/b': 'b', '/c': 'c', '/d': 'd' };
+  const { undo, written } = await backupOf([start(0, 10), before, changes]);
+  const { out, err } = await undo('--since', '10');
+  expect(out).toMatch(/^13-14-\w+ +\S+Z .*\n12-12-\w+ +unknown .*\n11-11-\w+ +unknown .*\n$/m);
+  expect(err).toContain('their time is unknown');
+  await undo(idOf(out, '/b'), '--yes');
+  expect(written).toEqual({ '/b': 'b' });
+});

@@ -120,6 +120,7 @@ const by = (manager: string, second: number, subresource?: string) => ({
 });
 const mark = (key: string, second: number) =>
   update(key, { metadata: { deletionTimestamp: timeOf(second) } });
+const leased = (key: string) => putOf(key, '', { leaseId: '1' });
 const release = 'secrets/apps/sh.helm.release.v1.db.v1';
 
 test.each<[string, [second: number, StoredEvent][], string[]]>([
@@ -164,6 +165,24 @@ test.each<[string, [second: number, StoredEvent][], string[]]>([
     ['deletion 1', 'deletion 3'],
   ],
   [
+    'the deletion of a key with a lease joins an action, but starts or prolongs none',
+    [
+      ...['a', 'b', 'c'].map((name): [number, StoredEvent] => [0, leased(`/p/${name}`)]),
+      [5, { kind: 'delete', key: Buffer.from('/p/a') }],
+      [9, putOf('/p/plain', '')],
+      [9, leased('/p/lock')],
+      [9, { kind: 'delete', key: Buffer.from('/p/lock') }],
+      [10, { kind: 'delete', key: Buffer.from('/p/b') }],
+      [11, { kind: 'delete', key: Buffer.from('/p/c') }],
+    ],
+    ['/p/ 5,8'],
+  ],
+  [
+    'a write that removes the lease of a busy key is not routine',
+    [...Array(6).fill([0, leased('/p/a')]), [1, putOf('/p/a', '')]],
+    ['/p/ 7'],
+  ],
+  [
     'an uninstallation is one action although its hooks take time',
     [
       [0, update(release, encrypted)],
@@ -179,7 +198,7 @@ test.each<[string, [second: number, StoredEvent][], string[]]>([
   for (const [index, [second, event]] of events.entries()) {
     const seen = { fromMs: second * 1_000, toMs: second * 1_000 };
     const change = { revision: index + 1, seen, leases: [], events: [event] };
-    for (const write of await classifier.classify(change)) grouper.add(write, seen.toMs);
+    for (const write of await classifier.classify(change)) grouper.add(write, seen);
   }
   const actions = [...grouper.actions].map(
     ({ source, writes }) =>

@@ -1,0 +1,77 @@
+import type { SearchContext } from '../changes-after.ts';
+import { type ClassifiedWrite, commonPrefix, type Write } from './classify-writes.ts';
+import { type Action, maxPauseMs } from './group-actions.ts';
+import { periodWrites } from './period-writes.ts';
+
+/** How far before and after an action to look, if the writes never pause. */
+const marginMs = 5_000;
+
+type TimedWrite = Pick<ClassifiedWrite, 'write' | 'role'> & { readonly atMs: number };
+
+/** The writes that an action lacks, although the same mistake may have made them. Both in order. */
+export interface NearbyWrites {
+  /** The deletions of keys that the action then created again. They are undone with it. */
+  readonly deletions: readonly Write[];
+  /** Nothing tells these from the writes of other clients, so they are only named. */
+  readonly routine: readonly Write[];
+}
+
+/** Finds the other writes in the burst of an action outside Kubernetes, under its prefixes. */
+export async function findNearbyWrites(
+  { source, writes, startMs, endMs }: Action,
+  root: string,
+  context: SearchContext,
+): Promise<NearbyWrites> {
+  if (source.kind !== 'prefix') return { deletions: [], routine: [] };
+  const [first = 0, last = 0] = [writes[0]?.revision, writes.at(-1)?.revision];
+  const prefixes = new Set(writes.map(({ key }) => commonPrefix([key])));
+  const own = new Set(writes.map(({ revision }) => revision));
+  const period = {
+    since: { kind: 'time', timeMs: startMs - marginMs },
+    until: { kind: 'time', timeMs: endMs + marginMs },
+  } as const;
+  const others: TimedWrite[] = [];
+  for await (const step of periodWrites(period, root, context)) {
+    if (step.kind === 'gap' || own.has(step.revision)) continue;
+    for (const { write, role } of step.writes) {
+      if (prefixes.has(commonPrefix([write.key])))
+        others.push({ write, role, atMs: step.seen.toMs });
+    }
+  }
+  const before = others.filter(({ write }) => write.revision < first);
+  const after = others.filter(({ write }) => write.revision > last);
+  const nearby = [
+    untilPause(before.toReversed(), startMs).toReversed(),
+    others.slice(before.length, others.length - after.length),
+    untilPause(after, endMs),
+  ].flat();
+  const deletions = deletionsBefore(writes, nearby);
+  return {
+    deletions: nearby.flatMap(({ write }) => (deletions.has(write) ? write : [])),
+    routine: nearby.flatMap(({ write, role }) =>
+      role.is === 'step' || deletions.has(write) ? [] : write,
+    ),
+  };
+}
+
+/** Takes writes, the nearest first, until they pause or another action has one. */
+function untilPause(writes: readonly TimedWrite[], fromMs: number): readonly TimedWrite[] {
+  const end = writes.findIndex(
+    ({ role, atMs }, index) =>
+      role.is === 'step' ||
+      Math.abs(atMs - (writes[index - 1]?.atMs ?? fromMs)) > maxPauseMs.prefix,
+  );
+  return end < 0 ? writes : writes.slice(0, end);
+}
+
+/** S39: without its deletion, a key that was replaced would count as created, and be deleted. */
+function deletionsBefore(own: readonly Write[], nearby: readonly TimedWrite[]): Set<Write> {
+  const firsts = new Map(own.toReversed().map((write) => [write.key, write]));
+  const deletions = new Map<string, Write>();
+  for (const { write } of nearby) {
+    const next = firsts.get(write.key);
+    if (next?.kind === 'create' && write.kind === 'delete' && write.revision < next.revision)
+      deletions.set(write.key, write);
+  }
+  return new Set(deletions.values());
+}
