@@ -98,5 +98,6 @@ export function describeFinalizers(value: InspectedValue | undefined): string {
   const { metadata, status } = value?.object ?? {};
   if (status?.remainingFinalizers) return ` ${status.remainingFinalizers}.`;
   const names = metadata?.finalizers ?? [];
-  return names.length === 0 ? '' : ` It waits for the finalizer ${names.join(' and ')}.`;
+  if (names.length === 0) return '';
+  return ` It waits for the finalizer${names.length > 1 ? 's' : ''} ${names.join(' and ')}.`;
 }

@@ -25,13 +25,13 @@ const metadataSchema = z.object({
 /** JSON.parse rounds such a number, which would hide a change. */
 const largeNumber = /[:[,]\s*-?\d{16,}/;
 
-/** Outside Kubernetes, every byte of a value counts, whatever it looks like. */
+/** Outside Kubernetes, the lease and every byte of a value count, whatever it looks like. */
 export async function contentAt(
   key: string,
-  value: Uint8Array,
+  { value, leaseId = '' }: { readonly value: Uint8Array; readonly leaseId?: string | undefined },
   root: string,
 ): Promise<ValueContent> {
-  return isKubernetesKey(key, root) ? contentOf(value) : { digest: digestOf(value) };
+  return isKubernetesKey(key, root) ? contentOf(value) : { digest: digestOf(value) + leaseId };
 }
 
 export async function contentOf(value: Uint8Array): Promise<ValueContent> {

@@ -12,8 +12,8 @@ export interface Question {
   readonly sentence: string;
   /** The word that has to be typed to confirm. */
   readonly word: string;
-  /** The full command that does the same without a prompt. */
-  readonly command: string;
+  /** The full command that does the same without a prompt, or null if none does. */
+  readonly command: string | null;
   /** Why the flags given are not enough, for the error without a terminal. */
   readonly problem?: string;
   readonly terminal: Terminal;
@@ -30,7 +30,10 @@ export async function confirm(question: Question): Promise<void> {
     const problem = question.problem ?? 'Cannot ask for confirmation without a terminal';
     throw new E2dError(`${problem}. Nothing was changed.`, {
       code: 'E2D_NOT_CONFIRMED',
-      remedy: `Review the plan, then run: ${command}`,
+      remedy:
+        command === null
+          ? 'Review the plan, then run this command in a terminal, or add --yes.'
+          : `Review the plan, then run: ${command}`,
     });
   }
   const lines = createInterface({ input: process.stdin, output: process.stderr });

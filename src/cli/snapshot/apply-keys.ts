@@ -7,6 +7,7 @@ import {
   type RefusalReason,
   type RestoreOptions,
 } from '../../cluster/restore-keys/key-plan.ts';
+import { liveRevision, refuseCreatedSince } from '../../cluster/restore-keys/live-changes.ts';
 import { planKeys, refuseNewConflicts } from '../../cluster/restore-keys/plan-keys.ts';
 import { putBack } from '../../cluster/restore-keys/put-back.ts';
 import type { RestoreContext } from '../../cluster/restore-keys/request.ts';
@@ -33,7 +34,7 @@ export interface KeyTask {
   /** The word to confirm with. */
   readonly name: 'restore' | 'undo';
   readonly values: ReadonlyMap<string, StoredValue>;
-  readonly options: Pick<RestoreOptions, 'selector' | 'outcomes' | 'deletesCreated'>;
+  readonly options: Pick<RestoreOptions, 'selector' | 'outcomes' | 'deletesCreated' | 'chosenPoint'>;
   /** The first lines of the preview, and the same facts as JSON. */
   readonly heading: string;
   readonly fields: object;
@@ -43,7 +44,8 @@ export interface KeyTask {
   readonly pinned: { readonly args: readonly string[]; readonly flags: readonly string[] };
   /** Sees the plan before it is shown, and may throw. Returns more text for the preview. */
   review(keys: readonly PlannedKey[]): Promise<readonly string[]>;
-  summary(written: number, skipped: number): string;
+  /** The start of the last sentence, such as `Restored 2 keys`. */
+  summary(written: number): string;
 }
 
 /** Runs `work` with the running cluster, a progress line, and a file for large values. */
@@ -79,18 +81,19 @@ export async function applyKeys(task: KeyTask, context: KeyRun): Promise<number>
     includeExpired: isOn('include-expired', invocation),
     force: isOn('force', invocation),
   };
+  const [isDryRun, isJson] = [isOn('dry-run', invocation), isOn('json', invocation)];
+  const asksAfter = isDryRun || isOn('yes', invocation) ? null : await liveRevision(context);
   const groups = await progress.during('Comparing', () =>
     planKeys(task.values, keys, options, signal, progress.counter('key')),
   );
   const details = await progress.during('Checking', () => task.review(groups.flat()));
   const rows = [groups.flat(), task.missing ?? []].flat();
-  const [isDryRun, isJson] = [isOn('dry-run', invocation), isOn('json', invocation)];
   const listsAll = listsAllKeys(invocation);
   const preview = () => [task.heading, details, renderPreview(rows, { listsAll })].flat();
   if (!isDryRun) for (const text of preview()) terminal.err(text);
   else if (!isJson) await print([...preview(), 'Dry run: nothing was changed.\n'], context);
   const planned = rows.filter(isWritten);
-  if (!isDryRun && planned.length > 0) await confirmAndWrite(groups, task, options, context);
+  if (!isDryRun && planned.length > 0) await confirmAndWrite({ groups, options, asksAfter }, task, context);
   const refused = rows.filter(({ verdict }) => verdict.action === 'refuse');
   if (isJson) {
     await print(renderJson({ ...task.fields, dryRun: isDryRun }, rows), context);
@@ -99,7 +102,9 @@ export async function applyKeys(task: KeyTask, context: KeyRun): Promise<number>
   if (!isDryRun) {
     terminal.err(renderRefusals(planned, 'not restored'));
     const count = planned.filter(isWritten).length;
-    terminal.out(`${task.summary(count, rows.length - count - refused.length)}\n`);
+    const skipped = `skipped ${rows.length - count - refused.length}`;
+    const rest = refused.length > 0 ? `${skipped}, and refused ${refused.length}` : `and ${skipped}`;
+    terminal.out(`${task.summary(count)}, ${rest}.\n`);
   }
   if (refused.length === 0) return 0;
   throw incompleteError(refused, task, context);
@@ -117,7 +122,8 @@ function incompleteError(refused: readonly KeyRow[], task: KeyTask, context: Key
       code: 'E2D_KEYS_INCOMPLETE',
       remedy,
     });
-  if (areAll('conflict')) return error('They were changed again, so they were left as they are.');
+  if (areAll('conflict')) return error('Keys that were changed again are left as they are.');
+  if (hasAmbiguous(refused)) return error('Follow the advice above for each key.');
   // --force also overrides other conflicts, so it is suggested only if no other was found.
   if (!areAll('encryption-key-unknown')) {
     // For an undo, the second deletion is a later change.
@@ -138,31 +144,46 @@ async function print(pieces: Iterable<string>, { invocation, signal }: KeyRun): 
   }
 }
 
+interface Plan {
+  readonly groups: readonly KeyGroup[];
+  readonly options: RestoreOptions;
+  /** The cluster's revision before the preview. Null if no confirmation is needed. */
+  readonly asksAfter: number | null;
+}
+
 async function confirmAndWrite(
-  groups: readonly KeyGroup[],
+  { groups, options, asksAfter }: Plan,
   task: KeyTask,
-  options: RestoreOptions,
   context: KeyRun,
 ): Promise<void> {
   const { invocation, keys, signal, progress } = context;
-  const command = pinnedCommand(task, context, ['--yes']);
-  if (!isOn('yes', invocation)) {
+  const commandWith = (flags: readonly string[]) =>
+    hasAmbiguous(groups.flat()) ? null : pinnedCommand(task, context, flags);
+  if (asksAfter !== null) {
+    const command = commandWith(['--yes']);
     const count = countOf(groups.flat().filter(isWritten).length, 'key');
     const sentence = `Change ${count} in the running cluster?`;
     await confirm({ sentence, word: task.name, command, terminal: invocation.terminal, signal });
-    await progress.during('Comparing again', () =>
-      refuseNewConflicts(groups.flat(), keys, options, signal, progress.counter('key')),
-    );
+    await progress.during('Comparing again', async () => {
+      await refuseCreatedSince(asksAfter, groups.flat(), context);
+      await refuseNewConflicts(groups.flat(), keys, options, signal, progress.counter('key'));
+    });
   }
   const write = () => putBack(groups, context, progress.counter('key'));
   await progress.during('Restoring', write).catch((cause: unknown) => {
     const what = signal.aborted ? 'was interrupted' : `failed: ${textOf(cause).replace(/\.$/, '')}`;
+    const command = commandWith(discardsChanges(task, context) ? [] : ['--yes']);
     throw new E2dError(`The ${task.name} ${what}. Some keys may have been written.`, {
       code: signal.aborted ? 'E2D_INTERRUPTED' : 'E2D_KEYS_INCOMPLETE',
-      remedy: `To write the remaining keys, run: ${discardsChanges(task, context) ? pinnedCommand(task, context) : command}`,
+      remedy: `To write the remaining keys, run${command === null ? ' this command again.' : `: ${command}`}`,
       cause,
     });
   });
+}
+
+/** S39: `--at` settles which value is meant, so a pinned command would overwrite such a key. */
+function hasAmbiguous(rows: readonly KeyRow[]): boolean {
+  return rows.some(({ verdict }) => verdict.action === 'refuse' && verdict.reason === 'ambiguous');
 }
 
 /** Returns the command with its revisions, because an age or a later deletion would change them. */

@@ -24,7 +24,7 @@ export function readNamespace(invocation: Invocation): string | null {
 export function readSelector(invocation: Invocation, names: readonly string[]): Selector {
   const selector = selectorIfAny(invocation, names);
   if (selector !== null) return selector;
-  const problem = 'Select keys by name, or with --prefix, --keys-from or --namespace.';
+  const problem = 'Select keys with --key, --prefix, --keys-from, --namespace or TYPE/NAME.';
   throw usageError(problem, invocation);
 }
 

@@ -1,9 +1,5 @@
 import { E2dError } from '../../base/errors/e2d-error.ts';
-import {
-  readKeySource,
-  requireOneMistake,
-  unmatchedSelectors,
-} from '../../cluster/restore-keys/key-source.ts';
+import { readKeySource, unmatchedSelectors } from '../../cluster/restore-keys/key-source.ts';
 import { nameDependents } from '../../cluster/restore-keys/name-dependents.ts';
 import type { Selector } from '../../cluster/restore-keys/selector.ts';
 import { withLocalBackup } from '../backup/local-backup.ts';
@@ -54,18 +50,16 @@ async function restore(selector: Selector, context: KeyRun): Promise<number> {
   const task: KeyTask = {
     name: 'restore',
     values: source.values,
-    options: { selector },
+    options: { selector, chosenPoint: source.deletion && source },
     heading: renderSource(source),
     fields: sourceAsJson(source),
     missing: unmatchedSelectors(selector, source),
-    pinned: { args: invocation.args, flags: source.pinFlags },
+    pinned: { args: invocation.args, flags: [`--at ${source.name}`] },
     async review(keys) {
-      requireOneMistake(source, keys);
       await nameDependents(source, keys, selector.root);
       return [];
     },
-    summary: (count, skipped) =>
-      `Restored ${countOf(count, 'key')} from revision ${source.revision}, and skipped ${skipped}.`,
+    summary: (count) => `Restored ${countOf(count, 'key')} from revision ${source.revision}`,
   };
   return applyKeys(task, context);
 }

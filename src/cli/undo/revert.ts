@@ -2,7 +2,7 @@ import { maxOperations } from '../../adapters/etcd/client/raw-keys.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { keyNamed } from '../../cluster/backup/key-history/key-names.ts';
 import { inBatches } from '../../cluster/restore-keys/in-batches.ts';
-import { addWarning, isWritten, type PlannedKey } from '../../cluster/restore-keys/key-plan.ts';
+import { isWritten, type PlannedKey } from '../../cluster/restore-keys/key-plan.ts';
 import { printableKey, type Selector } from '../../cluster/restore-keys/selector.ts';
 import type { Write } from '../../cluster/restore-keys/undo/classify-writes.ts';
 import { findAction, findWrites } from '../../cluster/restore-keys/undo/find-actions.ts';
@@ -14,8 +14,6 @@ import { commandFlag, isOn } from '../own-flags.ts';
 import { applyKeys, type KeyRun, type KeyTask, listsAllKeys } from '../snapshot/apply-keys.ts';
 import { keyAsJson, line, section } from '../snapshot/render-keys.ts';
 import { describeAction } from './describe-action.ts';
-
-const discardsWarning = 'It was changed again since, and that change will be discarded.';
 
 /** Reverts the action with an ID, or the selected writes of a period. */
 export async function revert(
@@ -64,14 +62,10 @@ export async function revert(
     fields: { id: name, firstRevision: first, lastRevision: last, routineWrites: routine.json },
     pinned: { args: [name, ...invocation.args], flags: [] },
     async review(keys) {
-      for (const planned of keys) {
-        if (isWritten(planned) && outcomes.get(planned.key)?.laterChange)
-          addWarning(planned, discardsWarning);
-      }
       const diffs = isOn('diff', invocation) ? await renderDiffs(keys, context) : [];
       return [...diffs, ...routine.render(listsAllKeys(invocation))];
     },
-    summary: (count, skipped) => `Reverted ${countOf(count, 'key')}, and skipped ${skipped}.`,
+    summary: (count) => `Reverted ${countOf(count, 'key')}`,
   };
   return applyKeys(task, context);
 }

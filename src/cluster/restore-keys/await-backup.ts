@@ -1,16 +1,17 @@
 import type { StoredEvent } from '../../../machines/backup/change-log-segments.ts';
 import { externalClusterOf } from '../../../machines/backup/graph/histories.ts';
-import { EtcdError, ignoreAuthError } from '../../adapters/etcd/client/etcd-error.ts';
+import { ignoreAuthError } from '../../adapters/etcd/client/etcd-error.ts';
 import { readClusterRecord } from '../../adapters/etcd/e2d-keys/cluster-record.ts';
 import { isRoutineKey } from '../../adapters/kubernetes/undo-rules.ts';
 import { systemClock } from '../../base/clock/clock.ts';
-import { anySignal, deadline } from '../../base/clock/deadline.ts';
+import { deadline } from '../../base/clock/deadline.ts';
 import { pause } from '../../base/clock/pause.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { latin1Of } from '../backup/key-history/key-selection.ts';
 import { BackupReader } from '../backup/listing/backup-reader.ts';
 import { isManaged, kindOf } from './changes-after.ts';
 import { isDeleting } from './deletion.ts';
+import { liveRevision, visitLiveEvents } from './live-changes.ts';
 import { whyOtherHistory } from './other-history.ts';
 import type { RestoreContext, RestoreRequest } from './request.ts';
 import { isReserved, type Selector } from './selector.ts';
@@ -73,12 +74,12 @@ async function awaitBackup(
   context: RestoreContext,
   deciding: Deciding,
 ): Promise<BackupReader> {
-  const { etcd, signal, snapshots } = context;
+  const { signal, snapshots } = context;
   let { backup } = context;
   const storedRevision = async () =>
     (await backup.plan({ kind: 'latest' }, context.seeker)).revision ?? 0;
   let stored = await storedRevision();
-  const last = Number((await etcd.transact({ conditions: [], success: [] }, { signal })).revision);
+  const last = await liveRevision(context);
   if (stored >= last) return backup;
   const needed = await lastChangeIn({ first: stored + 1, last }, selector, deciding, context);
   if (needed > stored && snapshots.catalogue.store.past) {
@@ -122,23 +123,12 @@ async function lastChangeIn(
   { first, last }: { readonly first: number; readonly last: number },
   selector: Selector,
   deciding: Deciding,
-  { etcd, signal }: RestoreContext,
+  context: RestoreContext,
 ): Promise<number> {
-  const done = new AbortController();
   let found = 0;
-  const bound = deadline(watchTimeoutMs, anySignal([signal, done.signal]));
-  try {
-    for await (const { events, isPartial } of await etcd.watch({ from: first, signal: bound })) {
-      for (const { revision, event } of events) {
-        if (await isDeciding(event, selector, deciding)) found = revision;
-      }
-      if (!isPartial && (events.at(-1)?.revision ?? 0) >= last) return found;
-    }
-  } catch (error) {
-    // The history may be compacted, or this user may not watch all keys.
-    if (signal.aborted || !(bound.aborted || error instanceof EtcdError)) throw error;
-  } finally {
-    done.abort();
-  }
-  return last;
+  const visit = async (event: StoredEvent, revision: number) => {
+    if (await isDeciding(event, selector, deciding)) found = revision;
+  };
+  const range = { first, last, timeoutMs: watchTimeoutMs };
+  return (await visitLiveEvents(range, visit, context)) ? found : last;
 }

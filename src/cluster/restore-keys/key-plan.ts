@@ -16,6 +16,7 @@ export type SkipReason =
   | 'recreated'
   | 'created'
   | 'created-object'
+  | 'created-in-kubernetes'
   | 'terminating';
 
 /** Why a key cannot be restored. The command then fails, after it has written the other keys. */
@@ -29,6 +30,7 @@ export type RefusalReason =
   | 'volume-in-use'
   | 'claim-missing'
   | 'encryption-key-unknown'
+  | 'ambiguous'
   | 'changed'
   | 'conflict'
   | 'lease-expired'
@@ -108,6 +110,8 @@ export interface RestoreOptions {
   /** For an undo. A key that is still as the action left it is written without `overwrite`. */
   readonly outcomes?: ReadonlyMap<string, Outcome>;
   readonly deletesCreated?: boolean;
+  /** The restore point and its name for `--at`, if e2d chose it because a deletion began there. */
+  readonly chosenPoint?: { readonly revision: number; readonly name: string } | undefined;
 }
 
 /** Tells whether the restore will write or delete this key. */

@@ -8,7 +8,7 @@ import { runWithPlan } from '../backup/change-log/follow-plan.ts';
 import { keyNamed } from '../backup/key-history/key-names.ts';
 import { catchUpWithCluster } from './await-backup.ts';
 import { type BeforeDeletion, readBeforeDeletion } from './find-deletion.ts';
-import type { KeyRow, PlannedKey } from './key-plan.ts';
+import type { KeyRow } from './key-plan.ts';
 import {
   type KeyContext,
   nameOfValues,
@@ -24,8 +24,8 @@ import { readStoredValues, type StoredValues } from './stored-values.ts';
 export interface KeySource extends StoredValues, Partial<Omit<BeforeDeletion, keyof StoredValues>> {
   /** The backup that they were read from, which has caught up with the cluster. */
   readonly context: RestoreContext;
-  /** The flags that select the same restore point again. */
-  readonly pinFlags: readonly string[];
+  /** The `--at` that selects the same restore point again. */
+  readonly name: string;
   /** The `--at` that also undoes the previous deletion, if one was seen. */
   readonly earlierPoint?: string;
 }
@@ -53,8 +53,7 @@ export async function readKeySource(
   for (const warning of found.plan.warnings) history.warn(warning);
   if (found.unselected.length > 0) history.warn(unselectedWarning(found, selector));
   requireRestorable(found, selector);
-  const pinFlags = [`--at ${nameOfValues(found, history)}`];
-  const source: KeySource = { ...found, context: history, pinFlags };
+  const source: KeySource = { ...found, context: history, name: nameOfValues(found, history) };
   warnOfGaps(source, history);
   const earlier = source.deletion?.previous?.start.revision;
   if (earlier === undefined) return source;
@@ -93,31 +92,6 @@ function warnOfGaps({ deletion, plan, revision }: KeySource, context: KeyContext
     `The deletion may have begun before the gap in the backup that ended at ` +
       `${earlier.after.entry.takenAt}. Keys that were deleted earlier are not restored. To list ` +
       `them, run the command again afterwards with --dry-run --at ${pointName(earlier.before, context)}.`,
-  );
-}
-
-/**
- * S39: if a key was created again after its deletion and then changed, the mistake may be either.
- * The value from before the deletion can be one that was removed on purpose, so this asks.
- */
-export function requireOneMistake(source: KeySource, keys: readonly PlannedKey[]): void {
-  if (source.deletion === undefined) return;
-  const rewritten = keys.find(
-    ({ verdict, live }) =>
-      verdict.action === 'overwrite' && Number(live?.createRevision ?? 0) > source.revision,
-  );
-  if (rewritten?.live === undefined) return;
-  const { createRevision, modRevision } = rewritten.live;
-  throw new E2dError(
-    `Cannot tell which value you want: ${printableKey(rewritten.key)} was deleted, created again ` +
-      `at revision ${createRevision}, and changed at revision ${modRevision}.`,
-    {
-      code: 'E2D_DELETION_UNKNOWN',
-      remedy:
-        `Nothing was written. For the value before its last change, pass --at ${Number(modRevision) - 1} ` +
-        'with only this key. ' +
-        `For the value before the deletion, pass ${source.pinFlags.join(' ')}.`,
-    },
   );
 }
 

@@ -1,3 +1,4 @@
+import type { LiveValue } from '../../adapters/etcd/client/raw-keys.ts';
 import {
   describeFinalizers,
   type InspectedValue,
@@ -32,18 +33,35 @@ type Compared = Omit<PlannedKey, 'verdict' | 'warnings'>;
 /** Returns the verdict for a single key. Conflicts with other keys are checked later. */
 export async function verdictOf(
   compared: Compared,
-  liveValue: Buffer | undefined,
+  found: LiveValue | undefined,
   options: RestoreOptions,
 ): Promise<Verdict> {
   const { stored, live, leaseId } = compared;
   const outcome = options.outcomes?.get(compared.key);
   const obstacle =
     outcome === undefined
-      ? checkRestore(compared, liveValue, options)
-      : await checkUndo(compared, liveValue, outcome, options);
+      ? checkRestore(compared, found?.value, options)
+      : await checkUndo(compared, found, outcome, options);
   if (obstacle !== null) return obstacle;
   if (stored.leaseId !== leaseId && !options.includeExpired) return skip('lease-expired');
-  return live === undefined ? create : overwriteLive;
+  return live === undefined ? create : (checkAmbiguity(live, options) ?? overwriteLive);
+}
+
+/**
+ * S39: if a key was created again after its deletion and then changed, the mistake may be either.
+ * The value from before the deletion can be one that was removed on purpose, so this asks.
+ */
+function checkAmbiguity(
+  { createRevision = '0', modRevision }: LiveSummary,
+  { chosenPoint }: RestoreOptions,
+): Verdict | null {
+  if (chosenPoint === undefined || Number(createRevision) <= chosenPoint.revision) return null;
+  const message =
+    `Cannot tell which value you want: it was deleted, created again at revision ${createRevision}, ` +
+    `and changed at revision ${modRevision}. Select only this key. For the value before its last ` +
+    `change, pass --at ${Number(modRevision) - 1}. For the value before the deletion, pass ` +
+    `--at ${chosenPoint.name}.`;
+  return { action: 'refuse', reason: 'ambiguous', message };
 }
 
 /** Returns null if the stored value can be written. */
@@ -65,18 +83,19 @@ function checkRestore(
 /** S39: compares three versions: before the action, after it, and now. */
 async function checkUndo(
   { key, stored, live }: Compared,
-  liveValue: Buffer | undefined,
-  { digest, isMarked, isCreated, isDependent, laterChange }: Outcome,
+  found: LiveValue | undefined,
+  outcome: Outcome,
   { selector: { root }, overwrite, deletesCreated }: RestoreOptions,
 ): Promise<Verdict | null> {
-  const now = liveValue === undefined ? null : (await contentAt(key, liveValue, root)).digest;
-  // The backup lags, so only the live value shows the most recent changes.
-  const isUntouched = laterChange === undefined && (now === digest || (now === null && isMarked));
+  const { isCreated, isDependent, laterChange } = outcome;
+  const now = await liveDigestOf(key, found, root);
+  const isUntouched = isAsLeft(now, outcome);
   const conflict = (message: string) =>
     ({ action: 'refuse', reason: 'conflict', message, laterChange }) as const;
   if (isCreated) {
     if (live === undefined) return skip('unchanged');
-    if (mayBelongToKubernetes(key, stored, root)) return skip('created-object');
+    if (mayBelongToKubernetes(key, stored, root))
+      return skip(isKubernetesValue(stored) ? 'created-object' : 'created-in-kubernetes');
     if (!deletesCreated) return skip('created');
     return isUntouched ? remove : conflict('It was created, and changed since, so it is kept.');
   }
@@ -87,11 +106,32 @@ async function checkUndo(
         : 'Its deletion began earlier. Undo the action that began it.';
     return isDependent ? skip('terminating') : { action: 'refuse', reason: 'terminating', message };
   }
-  if (now === (await contentAt(key, stored.value, root)).digest) return skip('unchanged');
+  if (now === (await contentAt(key, stored, root)).digest) return skip('unchanged');
+  // A client has written the old value again, with a lease of its own choice.
+  if (!isUntouched && found?.value.equals(stored.value)) return skip('unchanged');
   if (live && isMarkedForDeletion(live) && isStoppedWhenMarked(key, root))
     return stillDeleting(key, live, root);
   if (isUntouched || overwrite) return null;
   return conflict('It was changed again since. To discard that change, pass --overwrite.');
+}
+
+async function liveDigestOf(key: string, found: LiveValue | undefined, root: string) {
+  return found === undefined ? null : (await contentAt(key, found, root)).digest;
+}
+
+/** The backup lags, so only the live value shows the most recent changes. */
+function isAsLeft(now: string | null, { digest, isMarked, laterChange }: Outcome): boolean {
+  return laterChange === undefined && (now === digest || (now === null && isMarked));
+}
+
+/** Tells whether an undo that writes this key discards a later change. */
+export async function discardsChange(
+  key: string,
+  found: LiveValue | undefined,
+  { outcomes, overwrite, selector: { root } }: RestoreOptions,
+): Promise<boolean> {
+  const outcome = overwrite ? outcomes?.get(key) : undefined;
+  return outcome !== undefined && !isAsLeft(await liveDigestOf(key, found, root), outcome);
 }
 
 /** S39: a deletion in etcd would skip the finalizers, and leak a volume or a load balancer. */

@@ -24,13 +24,14 @@ import {
   type PlannedKey,
   type RestoreOptions,
 } from './key-plan.ts';
-import { skip, verdictOf } from './key-verdict.ts';
+import { discardsChange, skip, verdictOf } from './key-verdict.ts';
 import { groupByOwner } from './owners.ts';
 import { isReserved } from './selector.ts';
 import type { StoredValue } from './stored-values.ts';
 
 export type LiveKeys = Pick<RawKeys, 'read' | 'scan' | 'hasLease'>;
 
+const discardWarnings = ['It was changed again since, and that change will be discarded.'];
 const finalizerWarning =
   'Finalizers may already have destroyed things outside etcd, such as volumes or load balancers.';
 
@@ -48,7 +49,7 @@ export async function planKeys(
   const isOffLimits = (key: string) => isReserved(key) && !options.includeReserved;
   const hasLease = new Map<string | undefined, boolean>();
   const planned: PlannedKey[] = [];
-  const warnings: readonly string[] = [];
+  const noWarnings: readonly string[] = [];
   for (const batch of inBatches(values, maxOperations)) {
     const keys = batch.map(([key]) => key);
     const liveValues = await cluster.read(keys.filter((key) => !isOffLimits(key)));
@@ -65,8 +66,10 @@ export async function planKeys(
       const reason = isOffLimits(key) ? 'reserved' : recreated.has(key) ? 'recreated' : null;
       const verdict =
         reason === null
-          ? await verdictOf({ key, stored, live, leaseId }, found?.value, options)
+          ? await verdictOf({ key, stored, live, leaseId }, found, options)
           : skip(reason);
+      const discards = isWritten({ verdict }) && (await discardsChange(key, found, options));
+      const warnings = discards ? discardWarnings : noWarnings;
       // An object that has all its fields from the start is smaller.
       planned.push({ key, stored, live, leaseId, verdict, writtenAt: undefined, warnings });
     }

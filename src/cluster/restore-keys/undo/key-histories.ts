@@ -104,7 +104,7 @@ async function record(
     return;
   }
   const key = latin1Of(event.key);
-  const content = event.kind === 'put' ? await contentAt(key, event.value, root) : undefined;
+  const content = event.kind === 'put' ? await contentAt(key, event, root) : undefined;
   const digest = content?.digest ?? null;
   const isMarked = content?.markedAt !== undefined;
   const endsDeletion = history.isMarked && digest === null && history.laterChange === undefined;

@@ -80,7 +80,7 @@ test('S39: undoes a burst among ordinary writes, and keeps the later updates', a
     /^(\S+) .* deleted 14 keys .* changed 26 keys .* under \/shop\/items\/$/m.exec(out) ?? [];
   expect(out.split('\n').length, out).toBeLessThan(10);
   const result = await undo(id, '--yes');
-  expect(result).toMatchObject({ exit: 1, out: 'Reverted 34 keys, and skipped 0.\n' });
+  expect(result).toMatchObject({ exit: 1, out: 'Reverted 34 keys, skipped 0, and refused 6.\n' });
   expect(result.err).toMatch(
     new RegExp(`/shop/items/30  \\(written at \\S+, revision ${header.revision}\\)`),
   );
@@ -118,7 +118,7 @@ test('an undo asks first, can be repeated after an interruption, and can be undo
   });
   expect(await undo(id, '--yes')).toMatchObject({
     exit: 1,
-    out: 'Reverted 71 keys, and skipped 128.\n',
+    out: 'Reverted 71 keys, skipped 128, and refused 1.\n',
   });
   expect(Object.values(await valuesOf('/many/')).sort()).toEqual([
     ...Array(199).fill('good'),
@@ -139,6 +139,19 @@ test('S39: a created key that a client has registered again is not deleted', asy
   const period = [`${created - 1}..${created}`, '--prefix', '/services/'];
   expect(await undo(...period, '--delete-created', '--yes')).toMatchObject({ exit: 1 });
   expect(await valuesOf('/services/')).toEqual({ '/services/a': 'address' });
+});
+
+test('an undo takes back the removal of a lease, and the addition of one', async () => {
+  const { ID: lease } = await etcd.leaseClient.leaseGrant({ TTL: 600 });
+  const putLeased = (key: string) =>
+    etcd.kv.put({ key: Buffer.from(key), value: Buffer.from('same'), lease });
+  await putLeased('/leases/a');
+  const from = await put('/leases/b', 'same');
+  await putLeased('/leases/b');
+  const to = await put('/leases/a', 'same');
+  await undo(`${from}..${to}`, '--prefix', '/leases/', '--yes');
+  const { kvs } = await etcd.getAll().prefix('/leases/').exec();
+  expect(kvs.map((pair) => pair.lease)).toEqual([lease, '0']);
 });
 
 test('S39: a plain key has no status to ignore', async () => {
@@ -198,7 +211,7 @@ test('log and diff show changes of text and JSON, and restore-keys quotes a line
 
 test.each([
   [['--yes'], 'needs an ID'],
-  [['10m..5m'], 'Select keys'],
+  [['10m..5m'], 'Select keys with --key'],
   [['10m..soon', '--prefix', '/'], 'Each end'],
   [['12-13'], 'is not an ID'],
   [['12-13-abcdef', '--since', '1h'], 'only for the list'],

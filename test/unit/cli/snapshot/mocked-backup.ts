@@ -1,5 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { onTestFinished, vi } from 'vitest';
+import type { StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import type { EtcdEndpoint } from '../../../../src/adapters/etcd/client/endpoint.ts';
 import type {
@@ -70,7 +71,13 @@ export async function backupOf(...parts: readonly Part[]) {
   const live = new Map<string, LiveValue>();
   const keys = { read: async () => live, scan: () => [], hasLease: async () => true, putAll };
   vi.mocked(catchUpWithCluster).mockImplementation(async (_, context) => context);
-  vi.mocked(withOwnEtcd).mockImplementation((_, __, work) => work({} as EtcdEndpoint));
+  /** What clients have written, from revision 101 on. */
+  const liveEvents: StoredEvent[] = [];
+  const etcd = {
+    transact: async () => ({ revision: String(100 + liveEvents.length) }),
+    watch: async () => [{ events: liveEvents.map((event, at) => ({ revision: 101 + at, event })) }],
+  };
+  vi.mocked(withOwnEtcd).mockImplementation((_, __, work) => work(etcd as unknown as EtcdEndpoint));
   vi.mocked(withRawKeys).mockImplementation((_, __, work) => work(keys as unknown as RawKeys));
   const call = (...args: readonly string[]) =>
     callE2d('snapshot', ...args, '--snapshot-backup-url', `file://${store}`);
@@ -78,5 +85,5 @@ export async function backupOf(...parts: readonly Part[]) {
     callE2d('undo', ...args, '--snapshot-backup-url', `file://${store}`);
   const setLive = (key: string, value: string, fields: Partial<LiveValue> = {}) =>
     live.set(key, { value: Buffer.from(value), createRevision: '1', modRevision: '1', ...fields });
-  return { call, undo, written, setLive };
+  return { call, undo, written, setLive, liveEvents };
 }

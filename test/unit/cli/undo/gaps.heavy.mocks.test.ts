@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+import { confirm } from '../../../../src/cli/output/confirm.ts';
 import { putOf } from '../../cluster/backup/change-log/segments/samples.ts';
 import { backupOf, start } from '../snapshot/mocked-backup.ts';
 import { del, taken } from '../snapshot/stored-history.ts';
@@ -7,6 +8,7 @@ vi.mock('../../../../src/adapters/etcd/data-dir/database-keys.ts');
 vi.mock('../../../../src/cluster/backup/snapshots/fetch-snapshot.ts');
 vi.mock('../../../../src/cluster/restore-keys/await-backup.ts');
 vi.mock('../../../../src/cli/etcd/own-cluster.ts', { spy: true });
+vi.mock('../../../../src/cli/output/confirm.ts', { spy: true });
 vi.mock('../../../../src/cli/snapshot/live-keys.ts', { spy: true });
 
 const idOf = (list: string, key: string) =>
@@ -106,4 +108,40 @@ test('S39: writes from a stop of the backup have no time, and are not grouped', 
   expect(err).toContain('their time is unknown');
   await undo(idOf(out, '/b'), '--yes');
   expect(written).toEqual({ '/b': 'b' });
+});
+
+test('S39: warns of a discarded change that the backup does not have yet', async () => {
+  const { undo, setLive } = await backupOf([start(0, 10), { '/a': 'old' }, { 1: del('/a') }]);
+  const preview = async () => (await undo('10..11', '--key', '/a', '--overwrite', '--dry-run')).out;
+  expect(await preview()).not.toContain('will be discarded');
+  setLive('/a', 'newer');
+  expect(await preview()).toContain('will be discarded');
+});
+
+test('S39: a key that a client creates and deletes after the preview stays deleted', async () => {
+  const before = { '/a': 'old', '/b': 'old' };
+  const changes = { 1: del('/a'), 2: del('/b') };
+  const { undo, written, liveEvents } = await backupOf([start(0, 10), before, changes]);
+  vi.mocked(confirm).mockImplementationOnce(async () => {
+    liveEvents.push(putOf('/a', 'new', { version: 1 }), del('/a'));
+  });
+  expect(await undo('10..12', '--prefix', '/', '--overwrite')).toMatchObject({
+    exit: 1,
+    out: 'Reverted 1 key, skipped 0, and refused 1.\n',
+  });
+  expect(written).toEqual({ '/b': 'old' });
+});
+
+test('S39: restore-keys writes the others if a key is ambiguous, and pins no command', async () => {
+  const changes = { 1: del('/s'), 2: del('/a'), 3: putOf('/s', 'good'), 4: change('/s', 'typo') };
+  const before = { '/a': 'a', '/s': 'leaked' };
+  const { call, written, setLive } = await backupOf([start(0, 10), before, changes]);
+  setLive('/s', 'typo', { createRevision: '13', modRevision: '14' });
+  for (const flags of [[], ['--yes', '--force'], ['--yes', '--key', '/missing']]) {
+    const { exit, err } = await call('restore-keys', '--prefix', '/', '--overwrite', ...flags);
+    expect(exit).not.toBe(0);
+    expect(err).toContain('Cannot tell which value you want');
+    expect(err).not.toMatch(/e2d snapshot restore-keys.* --at/);
+  }
+  expect(written).toEqual({ '/a': 'a' });
 });

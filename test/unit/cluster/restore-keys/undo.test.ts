@@ -77,8 +77,9 @@ describe('S39: an undo', () => {
 
   test('never deletes a Kubernetes object', async () => {
     const options = { deletesCreated: true, overwrite: true, force: true };
-    for (const value of [good, encrypted, 'undecodable'])
+    for (const value of [good, encrypted, 'k8s\0damaged'])
       expect(await verdictOf(key, [null, value, value], options)).toBe('created-object');
+    expect(await verdictOf('foo', [null, 'text', 'text'], options)).toBe('created-in-kubernetes');
   });
 });
 
