@@ -11,8 +11,8 @@ export const undoGuards: readonly Guard[] = [
     guard: 'an unencrypted value is refused if its resource is encrypted now',
     prevents: 'The API server can no longer list any Secret.',
     file: 'src/cluster/restore-keys/check-conflicts.ts',
-    find: 'return hasValues;',
-    without: 'return false;',
+    find: "state = 'encrypted';",
+    without: '',
     caughtBy: { file, test: 'an unencrypted value is refused' },
   },
   {

@@ -22,8 +22,15 @@ export const undoRules = {
   sweep: { resources: [resources.namespaces, resources.definitions], passMs: 10_000 },
   /** The kubelet stops these as soon as they are marked, so that cannot be cancelled. */
   stoppedWhenMarked: ['pods'],
-  /** Helm updates this Secret before it uninstalls a release, and deletes it afterwards. */
-  helm: { manager: 'helm', record: /^sh\.helm\.release\.v1\..+\.v\d+$/ },
+  /** These are the first that an operator encrypts. */
+  oftenEncrypted: ['secrets'],
+  helm: {
+    manager: 'helm',
+    /** Helm updates this Secret before it uninstalls a release, and deletes it afterwards. */
+    record: /^sh\.helm\.release\.v1\.(.+)\.v\d+$/,
+    /** The objects of a release have these, but not its hooks. */
+    annotations: ['meta.helm.sh/release-namespace', 'meta.helm.sh/release-name'],
+  },
   /** Kubernetes and k3s keep their keys here by default, whichever prefix was given. */
   prefixes: ['/registry/', '/kubernetes.io/', '/openshift.io/', '/bootstrap/'],
 } as const;
@@ -58,7 +65,14 @@ export function isStoppedWhenMarked(key: string, root: string): boolean {
 }
 
 export function isReleaseRecord(object: ObjectKey | null): boolean {
-  return object?.resource === 'secrets' && undoRules.helm.record.test(object.name);
+  return releaseOfRecord(object) !== undefined;
+}
+
+/** Returns `NAMESPACE/NAME`. */
+export function releaseOfRecord(object: ObjectKey | null): string | undefined {
+  if (object?.resource !== 'secrets') return undefined;
+  const [, name] = undoRules.helm.record.exec(object.name) ?? [];
+  return name && `${object.namespace}/${name}`;
 }
 
 /** Returns the keys of the namespace and the definition whose deletion also deletes an object. */

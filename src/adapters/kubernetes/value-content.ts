@@ -50,6 +50,14 @@ export async function contentOf(value: Uint8Array): Promise<ValueContent> {
   };
 }
 
+/** Returns the Helm release that an object names, in the form of `releaseOfRecord`. */
+export async function releaseOf(value: Uint8Array): Promise<string | undefined> {
+  const decoded = await decodeKubernetesValue(value);
+  if (decoded.kind !== 'object') return undefined;
+  const annotations = fieldsSchema.parse(fieldsSchema.parse(decoded.object.metadata)['annotations']);
+  return undoRules.helm.annotations.map((name) => annotations[name]).join('/');
+}
+
 /** Finalizers are removed one by one during a deletion, which is a part of that deletion. */
 function essenceOf(object: KubernetesObject, markedAt: string | undefined) {
   const ofDeletion = markedAt === undefined ? [] : ['finalizers'];

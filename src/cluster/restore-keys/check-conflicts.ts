@@ -13,7 +13,7 @@ import {
   type ObjectKey,
   parseObjectKey,
 } from '../../adapters/kubernetes/storage-key.ts';
-import { isDefaultAccount } from '../../adapters/kubernetes/undo-rules.ts';
+import { isDefaultAccount, undoRules } from '../../adapters/kubernetes/undo-rules.ts';
 import {
   addWarning,
   cancelsDeletion,
@@ -132,27 +132,34 @@ function isEncrypted(value: Buffer): boolean {
 
 /** S39: without the provider `identity`, the API server cannot read an unencrypted value either. */
 async function checkUnencrypted(objects: readonly PlannedObject[], check: Check): Promise<void> {
-  const isAllEncrypted = new Map<string, boolean>();
+  const liveStates = new Map<string, LiveEncryption>();
   for (const { root, resource, planned } of objects) {
     if (planned.stored.encryptionKey !== undefined) continue;
     const prefix = `${root}/${resource}/`;
-    if (!isAllEncrypted.has(prefix))
-      isAllEncrypted.set(prefix, await hasOnlyEncrypted(prefix, check));
-    if (!isAllEncrypted.get(prefix)) continue;
-    const message =
-      'It is not encrypted, but all live values of its resource are. If the API server no longer ' +
-      'has the provider "identity", listing this resource fails in all namespaces.';
-    refuseUnlessForced(planned, { reason: 'encryption-key-unknown', message }, check);
+    const state = liveStates.get(prefix) ?? (await encryptionUnder(prefix, check));
+    liveStates.set(prefix, state);
+    const risk =
+      'If the API server no longer has the provider "identity", listing this resource fails in ' +
+      'all namespaces.';
+    if (state === 'encrypted') {
+      const message = `It is not encrypted, but all live values of its resource are. ${risk}`;
+      refuseUnlessForced(planned, { reason: 'encryption-key-unknown', message }, check);
+    } else if (state === 'empty' && undoRules.oftenEncrypted.some((one) => one === resource)) {
+      const unknown = 'no live value shows whether its resource is encrypted now';
+      addWarning(planned, `It is not encrypted, and ${unknown}. ${risk}`);
+    }
   }
 }
 
-async function hasOnlyEncrypted(prefix: string, { cluster }: Check): Promise<boolean> {
-  let hasValues = false;
+type LiveEncryption = 'empty' | 'encrypted' | 'some-plain';
+
+async function encryptionUnder(prefix: string, { cluster }: Check): Promise<LiveEncryption> {
+  let state: LiveEncryption = 'empty';
   for await (const [, { value }] of cluster.scan(prefix)) {
-    if (!isEncrypted(value)) return false;
-    hasValues = true;
+    if (!isEncrypted(value)) return 'some-plain';
+    state = 'encrypted';
   }
-  return hasValues;
+  return state;
 }
 
 const accountWarning =

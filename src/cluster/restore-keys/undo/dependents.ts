@@ -1,11 +1,13 @@
 import { ownersOf } from '../../../adapters/kubernetes/object-summary.ts';
 import { resources } from '../../../adapters/kubernetes/resources.ts';
 import { parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
-import { containersOf, isRoutineKey } from '../../../adapters/kubernetes/undo-rules.ts';
+import { containersOf, isReaction, isRoutineKey, releaseOfRecord } from '../../../adapters/kubernetes/undo-rules.ts';
+import { releaseOf } from '../../../adapters/kubernetes/value-content.ts';
 import { latin1Of } from '../../backup/key-history/key-selection.ts';
 import { kindOf, type SearchContext } from '../changes-after.ts';
 import { isDeleting } from '../deletion.ts';
 import type { StoredValue } from '../stored-values.ts';
+import type { Write } from './classify-writes.ts';
 import type { KeyHistory } from './key-histories.ts';
 import { afterRevision, timelineChanges } from './timeline-changes.ts';
 
@@ -61,6 +63,28 @@ export function withDependents(
       const deletedAt = histories.get(dependent)?.revisions[0] ?? 0;
       if ((revisions[0] ?? 0) <= deletedAt && deletedAt < revivedAt) found.add(dependent);
     }
+  }
+  return found;
+}
+
+/** Returns the Jobs and Pods that Helm deleted during some writes. The list takes them for routine. */
+export async function deletedByHelm(
+  writes: readonly Write[],
+  histories: ReadonlyMap<string, KeyHistory>,
+  root: string,
+): Promise<readonly string[]> {
+  const releases = new Set(
+    writes.flatMap(({ key }) => releaseOfRecord(parseObjectKey(key, root)) ?? []),
+  );
+  if (releases.size === 0) return [];
+  const last = writes.at(-1)?.revision ?? 0;
+  const found: string[] = [];
+  for (const [key, { before, revisions }] of histories) {
+    const object = parseObjectKey(key, root);
+    if (!before || !object || !isReaction(object, false) || (revisions[0] ?? 0) > last) continue;
+    // A ReplicaSet inherits the annotations of its Deployment.
+    if (ownersOf(before).length > 0) continue;
+    if (releases.has((await releaseOf(before.value)) ?? '')) found.push(key);
   }
   return found;
 }

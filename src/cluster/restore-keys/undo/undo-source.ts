@@ -1,5 +1,5 @@
 import { parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
-import { isStoppedWhenMarked } from '../../../adapters/kubernetes/undo-rules.ts';
+import { isReleaseRecord, isStoppedWhenMarked } from '../../../adapters/kubernetes/undo-rules.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import { catchUpWithCluster } from '../await-backup.ts';
 import { readBeforeDeletion } from '../find-deletion.ts';
@@ -7,7 +7,7 @@ import type { Outcome } from '../key-plan.ts';
 import type { RestoreContext } from '../request.ts';
 import { printableKey, type Selector, selectorOf } from '../selector.ts';
 import type { StoredValue } from '../stored-values.ts';
-import { findDeletions, volumeKeyOf, withDependents } from './dependents.ts';
+import { deletedByHelm, findDeletions, volumeKeyOf, withDependents } from './dependents.ts';
 import type { Mistake } from './find-actions.ts';
 import { isDeletion } from './group-actions.ts';
 import { readKeyHistories } from './key-histories.ts';
@@ -49,7 +49,10 @@ export async function readUndoSource(
     if (own.has(key)) own.get(key)?.push(revision);
     else own.set(key, [revision]);
   }
-  const deletesObjects = writes.some((one) => isDeletion(one) && parseObjectKey(one.key, root));
+  const deletesObjects = writes.some((write) => {
+    const object = parseObjectKey(write.key, root);
+    return object !== null && (isDeletion(write) || isReleaseRecord(object));
+  });
   const deletions = deletesObjects ? await findDeletions({ first, endMs }, root, context) : [];
   const written = new Map(deletions);
   for (const [key, revisions] of own) {
@@ -58,7 +61,8 @@ export async function readUndoSource(
     written.set(key, marked < (revisions[0] ?? 0) ? [marked, ...revisions] : revisions);
   }
   const histories = await readKeyHistories(written, { first, root }, context);
-  const selected = [...withDependents(own.keys(), histories, root)].filter(matches);
+  const ofAction = [...own.keys(), ...(await deletedByHelm(writes, histories, root))];
+  const selected = [...withDependents(ofAction, histories, root)].filter(matches);
   const [values, outcomes] = [new Map<string, StoredValue>(), new Map<string, Outcome>()];
   for (const key of withDependents(selected, histories, root)) {
     const history = histories.get(key);

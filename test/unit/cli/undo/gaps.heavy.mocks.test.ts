@@ -145,3 +145,29 @@ test('S39: restore-keys writes the others if a key is ambiguous, and pins no com
   }
   expect(written).toEqual({ '/a': 'a' });
 });
+
+test('a Helm release comes back with its own Jobs and Pods, and no others', async () => {
+  const objectOf = (release?: string) => {
+    const annotations = release && {
+      'meta.helm.sh/release-namespace': 'apps',
+      'meta.helm.sh/release-name': release,
+    };
+    return JSON.stringify({ apiVersion: 'v1', kind: 'Any', metadata: { annotations } });
+  };
+  const record = '/registry/secrets/apps/sh.helm.release.v1.db.v1';
+  const [job, pod] = ['/registry/jobs/apps/job', '/registry/pods/apps/pod'];
+  const [hook, other] = ['/registry/jobs/apps/hook', '/registry/jobs/apps/other'];
+  const later = '/registry/jobs/apps/later';
+  const before = {
+    ...{ [record]: objectOf(), [hook]: objectOf(), [other]: objectOf('web') },
+    ...{ [job]: objectOf('db'), [pod]: objectOf('db'), [later]: objectOf('db') },
+  };
+  const deletions = [hook, job, pod, other, record, later].map((key, at) => [at + 2, del(key)]);
+  const changes = { 1: change(record, objectOf()), ...Object.fromEntries(deletions) };
+  const { undo, setLive } = await backupOf([start(0, 10), before, changes]);
+  setLive('/registry/namespaces/apps', objectOf());
+  const { out } = await undo(newestId((await undo('--since', '10')).out), '--dry-run', '--json');
+  expect(JSON.parse(out).keys).toMatchObject(
+    [record, job, pod].map((name) => ({ name, action: 'create' })),
+  );
+});

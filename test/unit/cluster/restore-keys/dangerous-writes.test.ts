@@ -8,6 +8,12 @@ test('S39: an unencrypted value is refused, unless its resource has another one'
   expect((await plan({ 'secrets/shop/a': {} }, live)).outcome('secrets/shop/a')).toBe('create');
 });
 
+test('S39: an unencrypted Secret gets a warning if no live one shows the encryption', async () => {
+  const { find } = await plan({ 'secrets/shop/a': {}, 'configmaps/shop/a': {} });
+  expect(find('secrets/shop/a')?.warnings).toEqual([expect.stringContaining('no live value')]);
+  expect(find('configmaps/shop/a')?.warnings).toEqual([]);
+});
+
 test.each(['namespaces/shop', 'persistentvolumeclaims/shop/a'])(
   'S37: the advice for %s cancels its deletion, instead of waiting for it',
   async (key) => {
