@@ -24,7 +24,7 @@ import {
   store,
   tls,
 } from '../common-flags.ts';
-import { pointInTime, pointInTimeFlags, startPoint, untilFlag } from './point-in-time-flags.ts';
+import { pointInTimeFlags, restorePoint, startPoint, untilFlag } from './point-in-time-flags.ts';
 import {
   includeExpiredFlag,
   kubernetesPrefixFlag,
@@ -253,8 +253,8 @@ export const snapshotCommands: readonly Command[] = [
     printsData: true,
     summary: 'read one key from the backup store, without a cluster restore',
     flags: {
-      at: option(pointInTime, {
-        help: 'point in time to read: a revision, ID@REVISION, a timestamp, or an age such as 10m',
+      at: option(restorePoint, {
+        help: 'point in time to read: a revision, ID@REVISION, ID@latest, a timestamp, or an age',
         defaultNote: "the key's last value, even if it was deleted",
       }),
       output: option(file, { help: 'write the value to this new file' }),
@@ -294,8 +294,8 @@ export const snapshotCommands: readonly Command[] = [
     summary: 'write deleted keys or a Kubernetes namespace back into the cluster',
     flags: {
       ...objectSelectorFlags,
-      at: option(pointInTime, {
-        help: 'point in time to restore: a revision, ID@REVISION, a timestamp, or an age such as 10m',
+      at: option(restorePoint, {
+        help: 'point in time to restore: a revision, ID@REVISION, ID@latest, a timestamp, or an age',
         defaultNote: 'just before the most recent deletion began',
       }),
       overwrite: option(toggle, { help: 'replace keys that exist with a different value' }),

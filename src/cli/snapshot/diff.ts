@@ -4,7 +4,6 @@ import type { RestorePlan, RestoreRequest } from '../../../machines/backup/plann
 import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
 import { takenAtMs } from '../../../machines/backup/snapshot-order.ts';
 import { requirePlan } from '../../cluster/backup/change-log/follow-plan.ts';
-import { parseRestoreRequest } from '../../cluster/backup/change-log/point-names.ts';
 import { branchesSince, changesSince } from '../../cluster/backup/key-history/changes-since.ts';
 import { printableKey } from '../../cluster/backup/key-history/key-names.ts';
 import { type KeySelection, latin1Of } from '../../cluster/backup/key-history/key-selection.ts';
@@ -14,8 +13,8 @@ import { nameOfValues, pointName, readOnlyQuery } from '../../cluster/restore-ke
 import type { Invocation } from '../command.ts';
 import { isOn, usageError } from '../own-flags.ts';
 import { type BackupHistory, withBackupHistory } from './backup-history.ts';
-import { toPointInTime } from './point-in-time.ts';
-import { pointInTime } from './point-in-time-flags.ts';
+import { toRestorePoint } from './point-in-time.ts';
+import { restorePoint } from './point-in-time-flags.ts';
 import { readFilter, readListedKeys } from './read-selector.ts';
 import { readYamlFlags } from './read-yaml-flags.ts';
 import type { YamlOptions } from './render-yaml.ts';
@@ -110,11 +109,10 @@ function pointArgument(
   { backup }: BackupHistory,
   invocation: Invocation,
 ): RestoreRequest {
-  if (/.@latest$/.test(text)) return parseRestoreRequest(text, backup.listing.entries);
-  const given = pointInTime.parse(text);
-  if (given !== undefined) return toPointInTime(given);
+  const given = restorePoint.parse(text);
+  if (given !== undefined) return toRestorePoint(given, backup.listing.entries);
   throw usageError(
-    `${JSON.stringify(text)} must be ID@latest, ${pointInTime.allowed}.`,
+    `${JSON.stringify(text)} must be ${restorePoint.allowed}.`,
     invocation,
   );
 }

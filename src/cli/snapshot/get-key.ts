@@ -33,7 +33,7 @@ export async function run(given: Invocation): Promise<number> {
     const explain = (error: unknown) => Promise.reject(withCandidates(error, problem));
     if (isOn('put', invocation)) return put(name, history, invocation).catch(explain);
     const value = await readKey(
-      { name, at: readAt(invocation) },
+      { name, at: readAt(invocation, history) },
       keyContextOf(history, invocation),
     ).catch(explain);
     const text = yaml && (await (await import('./render-yaml.ts')).renderYaml(name, value, yaml));
@@ -50,7 +50,7 @@ export async function run(given: Invocation): Promise<number> {
 function put(name: string, history: BackupHistory, invocation: Invocation): Promise<number> {
   refuseChangeInObserveMode(invocation, history);
   const kubernetesPrefix = commandFlag('kubernetes-prefix', invocation) as string;
-  const request = readRequest(selectorOf({ names: [name], kubernetesPrefix }), invocation);
+  const request = readRequest(selectorOf({ names: [name], kubernetesPrefix }), invocation, history);
   return withRestoreContext(history, invocation, async (context) => {
     const planned = await planOneKey(name, request, context);
     for (const warning of planned.warnings) context.warn(warning);

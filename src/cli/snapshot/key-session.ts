@@ -11,17 +11,20 @@ import { withOwnEtcd } from '../etcd/own-cluster.ts';
 import { commandFlag, namesExternalEtcd } from '../own-flags.ts';
 import type { BackupHistory } from './backup-history.ts';
 import { withRawKeys } from './live-keys.ts';
-import { toPointInTime } from './point-in-time.ts';
-import type { GivenPoint } from './point-in-time-flags.ts';
+import { toRestorePoint } from './point-in-time.ts';
+import type { GivenRestorePoint } from './point-in-time-flags.ts';
 import { printWarnings } from './session.ts';
 
-export function readAt(invocation: Invocation): PointInTime | null {
-  const at = commandFlag('at', invocation) as GivenPoint | undefined;
-  return at === undefined ? null : toPointInTime(at);
+type Backup = Pick<BackupHistory, 'backup'>;
+
+export function readAt(invocation: Invocation, { backup }: Backup): PointInTime | null {
+  const at = commandFlag('at', invocation) as GivenRestorePoint | undefined;
+  return at === undefined ? null : toRestorePoint(at, backup.listing.entries);
 }
 
-export function readRequest(selector: Selector, invocation: Invocation): RestoreRequest {
-  return { selector, at: readAt(invocation), waitMs: commandFlag('wait', invocation) as number };
+export function readRequest(selector: Selector, invocation: Invocation, backup: Backup): RestoreRequest {
+  const waitMs = commandFlag('wait', invocation) as number;
+  return { selector, at: readAt(invocation, backup), waitMs };
 }
 
 export function keyContextOf(history: BackupHistory, invocation: Invocation): KeyContext {

@@ -115,7 +115,7 @@ function readLogFilter(invocation: Invocation, names: readonly string[]): Select
 function describeUnread({ from, to, missingKeyId }: UnreadChanges): string {
   if (!missingKeyId) return `the change log lacks ${revisions(from, to)}.`;
   return (
-    'changes in the second of --since may be missing, because they are encrypted with key ' +
+    `changes up to revision ${to} may be missing, because they are encrypted with key ` +
     `${missingKeyId}. To include them, pass that key with --snapshot-decryption-key-file.`
   );
 }

@@ -42,6 +42,19 @@ export const pointInTime: Kind<GivenPoint> = {
   },
 };
 
+/** With `endOf`, the newest revision in the history of that snapshot. */
+export type GivenRestorePoint = GivenPoint | { readonly endOf: string };
+
+/** Like `pointInTime`, and also `ID@latest`. */
+export const restorePoint: Kind<GivenRestorePoint> = {
+  allowed: `ID@latest, ${pointInTime.allowed}`,
+  placeholder: pointInTime.placeholder,
+  parse(given) {
+    const [, endOf] = /^(.+)@latest$/.exec(given) ?? [];
+    return endOf === undefined ? pointInTime.parse(given) : { endOf };
+  },
+};
+
 /** Like `pointInTime`, but `0` is an age, as `--since` has always read it. */
 export const startPoint: Kind<GivenPoint> = {
   ...pointInTime,

@@ -1,8 +1,10 @@
 import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { systemClock } from '../../base/clock/clock.ts';
+import { findEntry } from '../../cluster/backup/listing/find.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag, usageError } from '../own-flags.ts';
-import type { GivenPoint, GivenTime } from './point-in-time-flags.ts';
+import type { GivenPoint, GivenRestorePoint, GivenTime } from './point-in-time-flags.ts';
 
 /** The nodes' clocks may be ahead of this machine's. */
 export const clockSkewMs = 5 * 60_000;
@@ -22,6 +24,15 @@ export function toPointInTime(given: GivenPoint): PointInTime & { readonly from?
   if ('revision' in given) return { kind: 'revision', ...given };
   if ('agoMs' in given && given.agoMs === 0) return { kind: 'latest' };
   return { kind: 'time', timeMs: wallTimeOf(given) };
+}
+
+/** Like `toPointInTime`. Throws `E2D_SNAPSHOT_UNKNOWN` if `ID@latest` names no snapshot. */
+export function toRestorePoint(
+  given: GivenRestorePoint,
+  entries: readonly SnapshotEntry[],
+): PointInTime & { readonly from?: string } {
+  if (!('endOf' in given)) return toPointInTime(given);
+  return { kind: 'latest', from: findEntry(entries, given.endOf).id };
 }
 
 /** Returns the end of a period from `--until`, which is `latest` without that flag. */

@@ -44,7 +44,7 @@ function refusalOf(problem: E2dError): E2dError {
 async function restore(selector: Selector, context: KeyRun): Promise<number> {
   const { invocation, progress } = context;
   const source = await progress.during('Reading', () =>
-    readKeySource(readRequest(selector, invocation), context),
+    readKeySource(readRequest(selector, invocation, context), context),
   );
   source.deletion?.forgetKeys();
   const task: KeyTask = {

@@ -1,6 +1,7 @@
 import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
 import { mayOverlap } from '../../../../machines/backup/graph/external-lineages.ts';
 import { type History, historyIndexAt } from '../../../../machines/backup/graph/histories.ts';
+import { snapshotsWithoutKey } from '../../../../machines/backup/key-change.ts';
 import { contentsFor } from '../../../../machines/backup/planner/all-branches.ts';
 import { changesAfter, type Gap } from '../../../../machines/backup/planner/changes.ts';
 import { newestIn } from '../../../../machines/backup/planner/runs.ts';
@@ -69,17 +70,18 @@ export async function* changesSince(
   for (const step of changesAfter(after, history, contents, requester)) {
     if (until !== undefined && ('kind' in step ? step.from : step.first) > until) return;
     if ('kind' in step) {
-      const missingKeyEntry = snapshots.find(
+      const unreadable = snapshots.filter(
         (entry) =>
           !hasKeyFor(entry, requester) &&
           contents.logs
             .get(entry.id)
             ?.listed.some(({ first, last }) => first <= step.to && last >= step.from),
       );
-      if (missingKeyEntry && step.to > keyNeededAfter) throw missingKeyError(missingKeyEntry);
-      yield missingKeyEntry
-        ? { ...step, missingKeyId: missingKeyEntry.record.encryptionKeyId }
-        : step;
+      // S34: the operator has given up the backups of a retired key.
+      const { retiredKeys = [] } = backup.listing;
+      const [needed] = snapshotsWithoutKey({ entries: unreadable, retiredKeys }, requester.keyIds);
+      if (needed && step.to > keyNeededAfter) throw missingKeyError(needed);
+      yield unreadable[0] ? { ...step, missingKeyId: unreadable[0].record.encryptionKeyId } : step;
       continue;
     }
     // A segment's name has whole seconds.

@@ -130,9 +130,9 @@ test.each(['/a\xff\x00', '/line\nbreak', '-flag', '/space ', 'escaped:/a', '/50%
   },
 );
 
-test('"snapshot diff" reads ID@latest as the end of that history', async () => {
+test('diff, get-key and restore-keys read ID@latest as the end of that history', async () => {
   const [old, next] = [start(0, 10), start(100, 10)];
-  const { call } = await backupOf(
+  const { call, written } = await backupOf(
     [old, {}, { 1: putOf('/a', 'a'), 2: putOf('/b', 'b') }],
     [next, {}, { 101: putOf('/a', 'other') }],
   );
@@ -141,4 +141,7 @@ test('"snapshot diff" reads ID@latest as the end of that history', async () => {
   expect((await call('diff', `${old.id}@11`, end)).out).toBe('+ /b\n');
   expect((await call('diff', 'typo@latest', end)).err).toContain('"typo" was not found');
   expect(await call('diff', 'typo', end)).toMatchObject({ exit: 2 });
+  expect((await call('get-key', '/a', '--at', end)).out).toBe('a\n');
+  await pasteSuggested((await call('restore-keys', '--prefix', '/', '--at', end)).err);
+  expect(written).toEqual({ '/a': 'a', '/b': 'b' });
 });

@@ -353,6 +353,9 @@ test('the log since the time of a snapshot does not need the key of the previous
     { change: { revision: 21 } },
   ]);
   await expect(stepsSince(time(19))).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_KEY' });
+  // A retired key is not asked for either.
+  Object.assign(backup.listing, { retiredKeys: [{ keyId: 'lost', upToMs: second(19) }] });
+  expect(await stepsSince(time(19))).toEqual(await stepsSince(time(20)));
 });
 
 test('S29: a backup with a gap does not count as complete at a shutdown', async () => {
