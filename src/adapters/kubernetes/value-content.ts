@@ -54,7 +54,9 @@ export async function contentOf(value: Uint8Array): Promise<ValueContent> {
 export async function releaseOf(value: Uint8Array): Promise<string | undefined> {
   const decoded = await decodeKubernetesValue(value);
   if (decoded.kind !== 'object') return undefined;
-  const annotations = fieldsSchema.parse(fieldsSchema.parse(decoded.object.metadata)['annotations']);
+  const annotations = fieldsSchema.parse(
+    fieldsSchema.parse(decoded.object.metadata)['annotations'],
+  );
   return undoRules.helm.annotations.map((name) => annotations[name]).join('/');
 }
 

@@ -34,7 +34,10 @@ export interface KeyTask {
   /** The word to confirm with. */
   readonly name: 'restore' | 'undo';
   readonly values: ReadonlyMap<string, StoredValue>;
-  readonly options: Pick<RestoreOptions, 'selector' | 'outcomes' | 'deletesCreated' | 'chosenPoint'>;
+  readonly options: Pick<
+    RestoreOptions,
+    'selector' | 'outcomes' | 'deletesCreated' | 'chosenPoint'
+  >;
   /** The first lines of the preview, and the same facts as JSON. */
   readonly heading: string;
   readonly fields: object;
@@ -93,7 +96,8 @@ export async function applyKeys(task: KeyTask, context: KeyRun): Promise<number>
   if (!isDryRun) for (const text of preview()) terminal.err(text);
   else if (!isJson) await print([...preview(), 'Dry run: nothing was changed.\n'], context);
   const planned = rows.filter(isWritten);
-  if (!isDryRun && planned.length > 0) await confirmAndWrite({ groups, options, asksAfter }, task, context);
+  if (!isDryRun && planned.length > 0)
+    await confirmAndWrite({ groups, options, asksAfter }, task, context);
   const refused = rows.filter(({ verdict }) => verdict.action === 'refuse');
   if (isJson) {
     await print(renderJson({ ...task.fields, dryRun: isDryRun }, rows), context);
@@ -103,7 +107,8 @@ export async function applyKeys(task: KeyTask, context: KeyRun): Promise<number>
     terminal.err(renderRefusals(planned, 'not restored'));
     const count = planned.filter(isWritten).length;
     const skipped = `skipped ${rows.length - count - refused.length}`;
-    const rest = refused.length > 0 ? `${skipped}, and refused ${refused.length}` : `and ${skipped}`;
+    const rest =
+      refused.length > 0 ? `${skipped}, and refused ${refused.length}` : `and ${skipped}`;
     terminal.out(`${task.summary(count)}, ${rest}.\n`);
   }
   if (refused.length === 0) return 0;

@@ -111,10 +111,7 @@ function pointArgument(
 ): RestoreRequest {
   const given = restorePoint.parse(text);
   if (given !== undefined) return toRestorePoint(given, backup.listing.entries);
-  throw usageError(
-    `${JSON.stringify(text)} must be ${restorePoint.allowed}.`,
-    invocation,
-  );
+  throw usageError(`${JSON.stringify(text)} must be ${restorePoint.allowed}.`, invocation);
 }
 
 async function pointAt(at: RestoreRequest, backupHistory: BackupHistory): Promise<Point> {

@@ -22,7 +22,11 @@ export function readAt(invocation: Invocation, { backup }: Backup): PointInTime 
   return at === undefined ? null : toRestorePoint(at, backup.listing.entries);
 }
 
-export function readRequest(selector: Selector, invocation: Invocation, backup: Backup): RestoreRequest {
+export function readRequest(
+  selector: Selector,
+  invocation: Invocation,
+  backup: Backup,
+): RestoreRequest {
   const waitMs = commandFlag('wait', invocation) as number;
   return { selector, at: readAt(invocation, backup), waitMs };
 }

@@ -29,7 +29,7 @@ export async function withObjectKeys(
   const names = invocation.args.filter(mayNameObject);
   if (names.length === 0) return { invocation };
   const { resolveNames } = await import('../../cluster/restore-keys/object-names/resolve-names.ts');
-  const [namespace, at] = [readNamespace(invocation), readAt(invocation)];
+  const [namespace, at] = [readNamespace(invocation), readAt(invocation, history)];
   const kubernetesPrefix = commandFlag('kubernetes-prefix', invocation) as string;
   const { root } = selectorOf({ kubernetesPrefix });
   const context = keyContextOf(history, invocation);

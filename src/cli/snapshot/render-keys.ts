@@ -13,8 +13,10 @@ const skipTexts: Readonly<Record<SkipReason, string>> = {
   unchanged: 'the cluster has the same value',
   recreated: 'Kubernetes recreates or expires these objects',
   created: 'created by this action (to delete, pass --delete-created)',
-  'created-object': 'created by this action (if such objects are unwanted, delete them with kubectl)',
-  'created-in-kubernetes': 'created by this action under a prefix of Kubernetes, where e2d deletes nothing',
+  'created-object':
+    'created by this action (if such objects are unwanted, delete them with kubectl)',
+  'created-in-kubernetes':
+    'created by this action under a prefix of Kubernetes, where e2d deletes nothing',
   reserved: 'e2d never restores its own keys',
   terminating: 'already marked for deletion at the restore point',
   exists: 'the cluster has a different value (to replace it, pass --overwrite)',
@@ -42,7 +44,9 @@ export function renderPreview(
     section('will overwrite', '', withAction('overwrite'), listsAll),
     section('will delete', '', withAction('delete'), listsAll),
     skipped.flat(),
-    [...warned].flatMap(([text, keys]) => section('warning', aboutEach(text, keys), keys, listsAll)),
+    [...warned].flatMap(([text, keys]) =>
+      section('warning', aboutEach(text, keys), keys, listsAll),
+    ),
     renderRefusals(rows, 'cannot restore'),
   ].flat();
 }
@@ -52,7 +56,9 @@ export function renderRefusals(rows: readonly KeyRow[], label: string): string {
   const refused = groupByMessage(rows, ({ verdict }) =>
     verdict.action === 'refuse' ? [verdict.message] : [],
   );
-  return [...refused].flatMap(([text, keys]) => section(label, aboutEach(text, keys), keys, true)).join('');
+  return [...refused]
+    .flatMap(([text, keys]) => section(label, aboutEach(text, keys), keys, true))
+    .join('');
 }
 
 /** A message speaks of one key. */

@@ -59,7 +59,8 @@ export async function refuseCreatedSince(
   );
   const message = 'Another client wrote it after the preview, so it is left as it is.';
   for (const planned of missing) {
-    if (created.has(planned.key)) planned.verdict = { action: 'refuse', reason: 'changed', message };
+    if (created.has(planned.key))
+      planned.verdict = { action: 'refuse', reason: 'changed', message };
   }
   if (isComplete) return;
   context.warn(

@@ -1,7 +1,12 @@
 import { ownersOf } from '../../../adapters/kubernetes/object-summary.ts';
 import { resources } from '../../../adapters/kubernetes/resources.ts';
 import { parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
-import { containersOf, isReaction, isRoutineKey, releaseOfRecord } from '../../../adapters/kubernetes/undo-rules.ts';
+import {
+  containersOf,
+  isReaction,
+  isRoutineKey,
+  releaseOfRecord,
+} from '../../../adapters/kubernetes/undo-rules.ts';
 import { releaseOf } from '../../../adapters/kubernetes/value-content.ts';
 import { latin1Of } from '../../backup/key-history/key-selection.ts';
 import { kindOf, type SearchContext } from '../changes-after.ts';

@@ -138,7 +138,7 @@ describe('a conflict is refused unless forced', () => {
       { 'secrets/shop/a': 'k8s:enc:aescbc:v1:aescbckey-2026-03-09T09:46:54+01:00:data' },
       { 'secrets/other/b': 'k8s:enc:aescbc:v1:aescbckey-2026-03-09T09:58:02+01:00:data' },
     ],
-    ['namespace-missing', 'gone does not exist', { 'secrets/gone/a': {} }, {}],
+    ['namespace-missing', 'gone does not exist', { 'configmaps/gone/a': {} }, {}],
   ])('%s: %s', async (reason, text, stored, live) => {
     const [key = ''] = Object.keys(stored);
     const message = expect.stringContaining(text);
