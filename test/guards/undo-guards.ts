@@ -2,7 +2,6 @@ import type { Guard } from './guard.ts';
 
 const file = 'test/unit/cluster/restore-keys/dangerous-writes.test.ts';
 const ofUndo = 'test/unit/cluster/restore-keys/undo.test.ts';
-const ofCommand = 'test/unit/cli/undo/gaps.heavy.mocks.test.ts';
 
 export const undoGuards: readonly Guard[] = [
   {
@@ -56,16 +55,6 @@ export const undoGuards: readonly Guard[] = [
     caughtBy: { file: ofUndo, test: 'never deletes a Kubernetes object' },
   },
   {
-    id: 'S39-replaced-is-not-created',
-    rule: 'S39',
-    guard: 'a key that was deleted and written again does not count as created',
-    prevents: '--delete-created deletes a key that existed before the mistake.',
-    file: 'src/cluster/restore-keys/undo/nearby-writes.ts',
-    find: 'new Set(deletions.values())',
-    without: 'new Set()',
-    caughtBy: { file: ofCommand, test: 'does not count as created' },
-  },
-  {
     id: 'S39-undated-writes',
     rule: 'S39',
     guard: 'writes that reached the backup late are not grouped',
@@ -73,26 +62,26 @@ export const undoGuards: readonly Guard[] = [
     file: 'src/cluster/restore-keys/undo/group-actions.ts',
     find: '(previous.isUndated || this.#last.isUndated)',
     without: 'false',
-    caughtBy: { file: ofCommand, test: 'have no time, and are not grouped' },
+    caughtBy: { file: ofUndo, test: 'reached the backup late are not grouped' },
   },
   {
     id: 'S39-write-after-preview',
     rule: 'S39',
     guard: 'the writes since the preview are read after the confirmation',
     prevents: 'A key comes back that a client has deleted after the preview.',
-    file: 'src/cli/snapshot/apply-keys.ts',
-    find: 'await refuseCreatedSince(asksAfter, groups.flat(), context);',
-    without: '',
-    caughtBy: { file: ofCommand, test: 'after the preview stays deleted' },
+    file: 'src/cluster/restore-keys/live-changes.ts',
+    find: 'created.has(planned.key)',
+    without: 'created.size < 0',
+    caughtBy: { file: ofUndo, test: 'has created it since the preview' },
   },
   {
-    id: 'S39-ambiguous-not-pinned',
+    id: 'S39-ambiguous-key',
     rule: 'S39',
-    guard: 'no command with --at is suggested while a key is ambiguous',
-    prevents: 'The suggested command brings back a value that was removed on purpose.',
-    file: 'src/cli/snapshot/apply-keys.ts',
-    find: "verdict.reason === 'ambiguous'",
-    without: 'false',
-    caughtBy: { file: ofCommand, test: 'pins no command' },
+    guard: 'a key that was created again and changed needs --at',
+    prevents: 'A value comes back that was removed on purpose.',
+    file: 'src/cluster/restore-keys/key-verdict.ts',
+    find: 'Number(createRevision) <= chosenPoint.revision',
+    without: 'Number(createRevision) >= 0',
+    caughtBy: { file: ofUndo, test: 'created again and changed is ambiguous' },
   },
 ];

@@ -2,6 +2,8 @@ import { describe, expect, test } from 'vitest';
 import type { StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
 import { contentOf } from '../../../../src/adapters/kubernetes/value-content.ts';
 import type { Outcome } from '../../../../src/cluster/restore-keys/key-plan.ts';
+import { refuseCreatedSince } from '../../../../src/cluster/restore-keys/live-changes.ts';
+import type { RestoreContext } from '../../../../src/cluster/restore-keys/request.ts';
 import { WriteClassifier } from '../../../../src/cluster/restore-keys/undo/classify-writes.ts';
 import { withDependents } from '../../../../src/cluster/restore-keys/undo/dependents.ts';
 import { ActionGrouper } from '../../../../src/cluster/restore-keys/undo/group-actions.ts';
@@ -206,4 +208,34 @@ test.each<[string, [second: number, StoredEvent][], string[]]>([
       `${source.name ?? source.kind} ${writes.map(({ revision }) => revision)}`,
   );
   expect(actions).toEqual(expected);
+});
+
+test('S39: writes that reached the backup late are not grouped', async () => {
+  const [classifier, grouper] = [new WriteClassifier('/registry'), new ActionGrouper('/registry')];
+  const seen = { fromMs: 0, toMs: 60_000 };
+  for (const revision of [1, 2]) {
+    const change = { revision, seen, leases: [], events: [putOf(`/${revision}`, '')] };
+    for (const write of await classifier.classify(change)) grouper.add(write, seen);
+  }
+  expect(grouper.actions.size).toBe(2);
+});
+
+test('S39: a missing key is refused if a client has created it since the preview', async () => {
+  const { groups, outcome } = await plan({ a: 'old', b: 'old' });
+  const etcd = {
+    transact: async () => ({ revision: '2' }),
+    watch: async () => [{ events: [{ revision: 2, event: putOf('/registry/a', '') }] }],
+  };
+  const { signal } = new AbortController();
+  await refuseCreatedSince(1, groups.flat(), { etcd, signal } as unknown as RestoreContext);
+  expect(['a', 'b'].map(outcome)).toEqual(['changed', 'create']);
+});
+
+test('S39: a key that was created again and changed is ambiguous', async () => {
+  const options = { overwrite: true, chosenPoint: { revision: 1, name: '1' } };
+  const { cluster, recheck, outcome } = await plan({ a: 'leaked' }, { a: 'good' }, options);
+  expect(outcome('a')).toBe('overwrite');
+  cluster.set({ a: 'typo' });
+  await recheck();
+  expect(outcome('a')).toBe('ambiguous');
 });
