@@ -42,6 +42,19 @@ export const hashingGuards: readonly Guard[] = [
     caughtBy: inTrust('after a change of its files'),
   },
   {
+    id: 'S2-copy-between-comparisons',
+    rule: 'S2',
+    guard: 'during a dispute, each probe asks the missing members whether they copied the leader',
+    prevents: 'A damaged leader and its restarted copy outvote the intact member.',
+    file: 'src/cluster/local-member/data-verdict.ts',
+    find: 'awaited.map(noteIfCopy)',
+    without: '[]',
+    caughtBy: {
+      file: 'test/unit/cluster/local-member/data-verdict.test.ts',
+      test: 'restarts between two comparisons',
+    },
+  },
+  {
     id: 'S36-one-member-at-a-time',
     rule: 'S36',
     guard: 'a check for corruption hashes one member at a time',

@@ -8,6 +8,7 @@ import {
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
 import type { DiskHost } from '../disk/host.ts';
 import { compareData, type DataComparison } from '../membership/compare-data.ts';
+import type { MemberView } from '../membership/compare-members.ts';
 import type { NodeResources } from '../shared/resources.ts';
 import { compareInTurn } from './comparison-queue.ts';
 
@@ -19,6 +20,7 @@ const recompareAfterMs = 60_000;
  */
 const deferredCheckAfterMs = 3_000;
 const maxDelayMs = 3_600_000;
+const timeoutMs = 2_000;
 
 type ComparisonResources = Pick<
   NodeResources,
@@ -47,13 +49,24 @@ export function dataVerdicts(
    * copy.
    */
   const possibleCopies = new Set<string>();
+  /** The members that a dispute waits for, because they could not be hashed. */
+  let awaited: readonly MemberView[] = [];
+  /** S2: a member that returns may copy the leader, and restart before the next comparison. */
+  const noteIfCopy = async (member: MemberView) => {
+    if (possibleCopies.has(member.name) || member.clientUrl === null) return;
+    const endpoint = resources.endpoints.at(member.clientUrl);
+    const isCopy = await endpoint.wasSentDatabase({ timeoutMs, signal });
+    if (!isCopy || !awaited.includes(member)) return;
+    possibleCopies.add(member.name);
+    await host.dispute?.write([...possibleCopies]);
+  };
   const compare = async (probe: OwnProbe) => {
     isComparing = true;
     // If no member responds now, the next comparison may succeed.
     const compared = await runComparison(resources, probe, signal).catch(() => null);
     isComparing = false;
     if (compared === 'confirmed') {
-      [verdict, dueMs] = [null, null];
+      [verdict, dueMs, awaited] = [null, null, []];
       return recordCompared(resources, signal);
     }
     for (const name of (await host.dispute?.read()) ?? []) possibleCopies.add(name);
@@ -64,6 +77,7 @@ export function dataVerdicts(
     );
     const newVerdict = compareDataHashes(members);
     const isDisputed = isUndecided(newVerdict);
+    if (compared) awaited = isDisputed ? members.filter(({ hash }) => hash === null) : [];
     if (isDisputed && newVerdict.kind === 'differing')
       for (const one of newVerdict.copies ?? []) possibleCopies.add(one);
     const name = members.find(({ clientUrl }) => clientUrl === localEtcd.url)?.name ?? '';
@@ -92,6 +106,8 @@ export function dataVerdicts(
       if (!mayBeHashing || isDue || isComparing) verdict = null;
       return busy;
     }
+    // A member that is still down is asked again with the next probe.
+    void Promise.allSettled(awaited.map(noteIfCopy));
     if (isDue) {
       dueMs = Number.POSITIVE_INFINITY;
       if (!isComparing) void compare(probe);

@@ -90,6 +90,20 @@ test('S2: a member that was sent the leader’s database does not confirm the le
   expect(await look(0)).toMatchObject({ dataVerdict: { copies: ['c'] }, goesOn: true });
 });
 
+test('S2: a member that copies the leader and restarts between two comparisons has no vote', async () => {
+  const copies: Record<string, boolean | null> = { c: null };
+  const { look, hashes, hashed, dispute } = lateComparison({ a: 7, b: 8, c: null }, copies);
+  await look(0);
+  await look(1_000);
+  expect(await dispute.read(), 'a member that is only down keeps its vote').toEqual([]);
+  copies['c'] = true;
+  await look(1_000);
+  expect(await dispute.read()).toEqual(['c']);
+  expect(hashed, 'S36: nothing is hashed again').toEqual(['a', 'b', 'c']);
+  [copies['c'], hashes['c']] = [false, 8];
+  expect((await look(60_000)).dataVerdict).toMatchObject({ names: ['a'], copies: ['c'] });
+});
+
 test('S36: a comparison counts although its hashing fails a probe', async () => {
   const { verdictAt, recordCompared } = lateComparison({ a: 7, b: 7, c: 7 });
   verdictAt(serving);
