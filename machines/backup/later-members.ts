@@ -27,8 +27,9 @@ export function withLaterMembers(
     const { record } = entry;
     const later = latestFirst.find((one) => follows(one, record));
     if (later === undefined) return entry;
-    const membersUpdate = { raftIndex: later.raftIndex, replaced: record.members };
-    return { ...entry, record: { ...record, members: later.members }, membersUpdate };
+    const { base, raftIndex, members } = later;
+    const membersUpdate = { snapshotId: base.id, raftIndex, replaced: record.members };
+    return { ...entry, record: { ...record, members }, membersUpdate };
   });
 }
 

@@ -218,6 +218,10 @@ function factsOf(request: RetentionRequest): LineageFacts {
   const lastVerified = ended.flatMap((name) => snapshotsOf(entries, name).find(isProven) ?? []);
   const newestWithLog = lineageEntries.find(({ id }) => chained.has(id));
   keepAlways(newestWithLog, 'Newest snapshot with a change log.');
+  // S2: without that list, a restore would not wait for the voters that joined last.
+  const membersId = intact[0]?.membersUpdate?.snapshotId;
+  const withMembers = lineageEntries.find(({ id }) => id === membersId);
+  keepAlways(withMembers, 'It holds the latest member list.');
   for (const { abandoned, since } of [...rollBacksIn(lineageEntries), ...rollBacksIn(intact)]) {
     keepAlways(abandoned, 'Last snapshot before a rollback.');
     keepAlways(since, 'First snapshot after a rollback.');

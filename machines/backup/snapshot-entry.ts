@@ -34,6 +34,8 @@ export type SnapshotEntry = {
       readonly isSettled?: boolean;
       /** S2: set if `record.members` is a later list than the one in its `e2d.json`. */
       readonly membersUpdate?: {
+        /** The snapshot whose directory has that list. */
+        readonly snapshotId: string;
         readonly raftIndex: number;
         readonly replaced: SnapshotRecord['members'];
       };

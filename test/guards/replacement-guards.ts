@@ -47,6 +47,16 @@ export const replacementGuards: readonly Guard[] = [
     caughtBy: { file, test: 'the old one would not lead to a quorum' },
   },
   {
+    id: 'S2-kept-members',
+    rule: 'S2',
+    guard: 'retention keeps the snapshot that holds the latest member list',
+    prevents: 'After pruning, a restore does not wait for the voters that joined last.',
+    file: 'machines/backup/retention.ts',
+    find: "keepAlways(withMembers, 'It holds the latest member list.');",
+    without: '',
+    caughtBy: { file, test: 'is not pruned while a newer snapshot depends on it' },
+  },
+  {
     id: 'S34-signed-members',
     rule: 'S34',
     guard: 'a member list of an encrypted snapshot counts only if it is signed',

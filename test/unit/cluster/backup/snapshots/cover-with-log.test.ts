@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { planRetention } from '../../../../../machines/backup/retention.ts';
 import type { Member } from '../../../../../machines/facts.ts';
 import { systemClock } from '../../../../../src/base/clock/clock.ts';
 import { SnapshotKey } from '../../../../../src/cluster/backup/formats/snapshot-key.ts';
@@ -132,6 +133,22 @@ describe('a stored member list', () => {
     const { store, voters } = await storeWithList();
     store.snapshot(20, { members: [a, d], ...later });
     expect(await voters()).toEqual(expected);
+  });
+
+  test.each([
+    ['S2: is not pruned while a newer snapshot depends on it', 250, true],
+    ['is pruned once a newer snapshot has its own', 350, false],
+  ])('%s', async (_, raftIndex, keep) => {
+    const { store, base, list } = await storeWithList();
+    const { id, lineage } = store.snapshot(20, { members: [a, b, c], raftIndex });
+    const { verdicts } = planRetention({
+      entries: (await list()).entries,
+      lineage,
+      policy: { ...base.retention, count: 1 },
+      nowMs: second(30),
+      chained: new Set([base.id, id]),
+    });
+    expect(verdicts.find((verdict) => verdict.id === base.id)).toMatchObject({ keep });
   });
 
   test.each([
