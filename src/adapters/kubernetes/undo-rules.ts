@@ -1,4 +1,5 @@
 import { compactionKey } from './holds-kubernetes.ts';
+import type { ObjectSummary } from './object-summary.ts';
 import { isRoutine, isShortLived, resources } from './resources.ts';
 import { namespaceKey, type ObjectKey, parseObjectKey } from './storage-key.ts';
 
@@ -18,6 +19,9 @@ export const undoRules = {
   defaults: ['serviceaccounts/default', 'configmaps/kube-root-ca.crt'],
   /** Kubernetes creates this again as soon as the deletion of its namespace is cancelled. */
   defaultAccount: 'serviceaccounts/default',
+  /** Kubernetes recreates or expires these, and the Pods and endpoints that a controller manages. */
+  recreated: ['events', 'leases', 'csistoragecapacities', 'configmaps/kube-root-ca.crt'],
+  sliceControllers: ['endpointslice-controller.k8s.io', 'endpointslicemirroring-controller.k8s.io'],
   /** A controller empties these in passes, with a request or two for each resource. */
   sweep: { resources: [resources.namespaces, resources.definitions], passMs: 10_000 },
   /** The kubelet stops these as soon as they are marked, so that cannot be cancelled. */
@@ -47,6 +51,34 @@ export function isReaction({ resource, name }: ObjectKey, isCreated: boolean): b
     undoRules.allocations.some((one) => one === resource) ||
     (isCreated && undoRules.defaults.some((one) => one === `${resource}/${name}`))
   );
+}
+
+/** Tells whether Kubernetes recreates or expires an object, so the old one would only be stale. */
+export function isRecreated(
+  key: string,
+  root: string,
+  objectAt: (key: string) => ObjectSummary | undefined,
+): boolean {
+  const parsed = parseObjectKey(key, root);
+  if (parsed === null) return false;
+  const { resource, namespace, name } = parsed;
+  const metadata = objectAt(key)?.metadata;
+  // If the object is encrypted, assume the usual case: a controller manages it.
+  const isEncrypted = metadata === undefined;
+  switch (resource) {
+    case 'pods':
+      return isEncrypted || (metadata.ownerReferences ?? []).some((owner) => owner.controller);
+    case 'endpointslices': {
+      const manager = metadata?.labels?.['endpointslice.kubernetes.io/managed-by'];
+      return isEncrypted || undoRules.sliceControllers.some((one) => one === manager);
+    }
+    case resources.endpoints: {
+      const service = objectAt(`${root}/${resources.services}/${namespace}/${name}`);
+      return service?.spec?.selector !== undefined;
+    }
+    default:
+      return undoRules.recreated.some((one) => one === resource || one === `${resource}/${name}`);
+  }
 }
 
 export function isDefaultAccount({ resource, name }: ObjectKey): boolean {

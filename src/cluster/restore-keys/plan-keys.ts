@@ -8,8 +8,7 @@ import {
   inspectValue,
   isKubernetesValue,
 } from '../../adapters/kubernetes/object-summary.ts';
-import { resources } from '../../adapters/kubernetes/resources.ts';
-import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
+import { isRecreated } from '../../adapters/kubernetes/undo-rules.ts';
 import { inParallel } from '../../base/clock/in-parallel.ts';
 import { checkConflicts } from './check-conflicts.ts';
 import { checkVolumes } from './check-volumes.ts';
@@ -53,7 +52,7 @@ export async function planKeys(
   for (const batch of inBatches(values, maxOperations)) {
     const keys = batch.map(([key]) => key);
     const liveValues = await cluster.read(keys.filter((key) => !isOffLimits(key)));
-    const recreated = new Set(keys.filter((key) => isRecreated(key, values, options)));
+    const recreated = new Set(keys.filter((key) => isLeftToKubernetes(key, values, options)));
     const leaseIds = batch.flatMap(([key, { leaseId }]) =>
       leaseId === undefined || recreated.has(key) || hasLease.has(leaseId) ? [] : [leaseId],
     );
@@ -128,45 +127,11 @@ async function summaryOf({ createRevision, modRevision, value }: LiveValue): Pro
   return isKubernetesValue(inspected) ? { ...revisions, ...inspected } : revisions;
 }
 
-const sliceControllers: readonly (string | undefined)[] = [
-  'endpointslice-controller.k8s.io',
-  'endpointslicemirroring-controller.k8s.io',
-];
-
-/**
- * Tells whether Kubernetes recreates or expires an object of the selected namespace, so the old
- * one would only be stale. A key that is selected by name or prefix is restored anyway.
- */
-function isRecreated(
+/** A key that is selected by name or prefix is restored anyway. */
+function isLeftToKubernetes(
   key: string,
   values: ReadonlyMap<string, StoredValue>,
   { selector: { isExplicit, root } }: Pick<RestoreOptions, 'selector'>,
 ): boolean {
-  const parsed = parseObjectKey(key, root);
-  if (parsed === null || isExplicit(key)) return false;
-  const { resource, namespace, name } = parsed;
-  const metadata = values.get(key)?.object?.metadata;
-  // If the object is encrypted, assume the usual case: a controller manages it.
-  const isEncrypted = metadata === undefined;
-  switch (resource) {
-    case 'events':
-    case 'leases':
-    case 'csistoragecapacities':
-      return true;
-    case 'configmaps':
-      return name === 'kube-root-ca.crt';
-    case 'pods':
-      return isEncrypted || (metadata.ownerReferences ?? []).some((owner) => owner.controller);
-    case 'endpointslices':
-      return (
-        isEncrypted ||
-        sliceControllers.includes(metadata.labels?.['endpointslice.kubernetes.io/managed-by'])
-      );
-    case resources.endpoints: {
-      const service = values.get(`${root}/${resources.services}/${namespace}/${name}`);
-      return service?.object?.spec?.selector !== undefined;
-    }
-    default:
-      return false;
-  }
+  return !isExplicit(key) && isRecreated(key, root, (one) => values.get(one)?.object);
 }
