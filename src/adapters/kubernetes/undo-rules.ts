@@ -13,6 +13,8 @@ export const undoRules = {
     'deployment.kubernetes.io/desired-replicas',
     'deployment.kubernetes.io/max-replicas',
   ],
+  /** These are renewed every 2 to 10 s, so they show how time passed between other writes. */
+  heartbeats: ['leases', 'masterleases'],
   /** The API server's records of the addresses of Services, which it repairs itself. */
   allocations: ['ipaddresses', 'ranges'],
   /** Every namespace gets these, without a manager that shows who created them. */
@@ -42,6 +44,11 @@ export const undoRules = {
 /** Tells whether Kubernetes writes a key all the time, even if nothing happens. */
 export function isRoutineKey(key: string, root: string): boolean {
   return key === compactionKey || isRoutine(parseObjectKey(key, root)?.resource ?? '');
+}
+
+export function isHeartbeat(key: string, root: string): boolean {
+  const resource = parseObjectKey(key, root)?.resource;
+  return undoRules.heartbeats.some((one) => one === resource);
 }
 
 /** Tells whether a write of this object is nearly always a reaction, whatever its value. */

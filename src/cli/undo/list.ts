@@ -64,7 +64,7 @@ function undatedWarning(actions: readonly Action[]): readonly string[] {
   if (!actions.some(({ isUndated }) => isUndated)) return [];
   return [
     'Some writes were made while the backup was stopped or behind, so their time is unknown, and ' +
-      'each transaction is listed separately. To undo several, pass a period of revisions.',
+      'a mistake may be split into several actions. To undo several, pass a period of revisions.',
   ];
 }
 

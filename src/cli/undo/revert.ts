@@ -48,6 +48,12 @@ export async function revert(
     const message = 'There is nothing to undo: those writes left no change in the selected keys.';
     throw new E2dError(message, { code: 'E2D_ACTION_UNKNOWN' });
   }
+  if (action?.isUndated) {
+    context.warn(
+      'These writes reached the backup late, so they may be only a part of the mistake. Check the ' +
+        'actions next to this one in the list.',
+    );
+  }
   const [first = 0, last = 0] = [writes[0]?.revision, writes.at(-1)?.revision];
   const name = typeof target === 'string' ? target : `${first - 1}..${last}`;
   const routine = describeRoutine(

@@ -7,6 +7,7 @@ import { likelyWriter } from '../../../adapters/kubernetes/likely-writer.ts';
 import { type ObjectKey, parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
 import {
   containersOf,
+  isHeartbeat,
   isReaction,
   isReleaseRecord,
   isRoutineKey,
@@ -27,6 +28,8 @@ const routineWrites = 5;
 const sameWriterMs = 2_000;
 /** A key with a lease that is deleted this soon after its last write is a lock. */
 const lockMs = 1_000;
+/** A write that reached the backup this late has no time to group it by. */
+const maxDelayMs = 10_000;
 
 export interface Write {
   readonly key: string;
@@ -53,6 +56,8 @@ export interface ClassifiedWrite {
   readonly write: Write;
   readonly role: Role;
   readonly event: StoredEvent;
+  /** Seconds passed between this revision and the write. Known only from undated heartbeats. */
+  readonly pausedAt: number;
 }
 
 interface Remembered {
@@ -67,6 +72,10 @@ const deletion: Role = { is: 'step', source: { kind: 'deletion' } };
 const unknown: Role = { is: 'step', source: { kind: 'unknown' } };
 const byWriter = (name: string): Role => ({ is: 'step', source: { kind: 'writer', name } });
 
+export function isUndated({ fromMs, toMs }: WriteTimeRange): boolean {
+  return toMs - fromMs > maxDelayMs;
+}
+
 /** Separates deliberate writes from routine ones, using heuristics. Pass all revisions in order. */
 export class WriteClassifier {
   readonly #root: string;
@@ -76,6 +85,9 @@ export class WriteClassifier {
   #generationMs = -Infinity;
   #nowMs = 0;
   #lastWriter = { role: unknown, atMs: -Infinity };
+  /** The revision of each heartbeat's last undated renewal. */
+  readonly #renewedAt = new Map<string, number>();
+  #pausedAt = 0;
 
   constructor(root: string) {
     this.#root = root;
@@ -84,6 +96,8 @@ export class WriteClassifier {
   /** Leaves out e2d's own keys, and the Leases and Events of Kubernetes. */
   async classify({ revision, seen, events }: StoredRevision): Promise<ClassifiedWrite[]> {
     this.#advanceTo(seen.toMs);
+    if (isUndated(seen)) this.#noteHeartbeats(events, revision);
+    const pausedAt = this.#pausedAt;
     const parsed = events.flatMap((event) => {
       const key = latin1Of(event.key);
       if (isReserved(key) || isRoutineKey(key, this.#root)) return [];
@@ -98,13 +112,13 @@ export class WriteClassifier {
     for (const { key, event, object } of parsed) {
       const kind = event.kind === 'delete' ? 'delete' : event.version === 1 ? 'create' : 'change';
       if (object !== null && isReaction(object, kind === 'create')) {
-        classified.push({ write: { key, revision, kind }, role: routine, event });
+        classified.push({ write: { key, revision, kind }, role: routine, event, pausedAt });
         continue;
       }
       const content = object && event.kind === 'put' ? await contentOf(event.value) : undefined;
       let role: Role;
       if (object === null) role = inPrefix;
-      else if (!content || content.markedAt) role = this.#ofDeletion(key, object, content);
+      else if (!content || content.markedAt) role = this.#ofDeletion(key, object, content, seen);
       // The API server writes one key at a time, so this is a restore or an undo.
       else if (events.length > 1) role = unknown;
       else if (isReleaseRecord(object)) role = byWriter(undoRules.helm.manager);
@@ -113,12 +127,23 @@ export class WriteClassifier {
         write: { key, revision, kind: content?.markedAt ? 'mark' : kind },
         role,
         event,
+        pausedAt,
       });
       const timesMs = [this.#nowMs, ...(this.#recall(key)?.timesMs ?? [])].slice(0, routineWrites);
       const isLeased = event.kind === 'put' && event.leaseId !== undefined;
       this.#recent.set(key, { timesMs, content, isLeased });
     }
     return classified;
+  }
+
+  /** Two renewals of one heartbeat have a pause between them. */
+  #noteHeartbeats(events: readonly StoredEvent[], revision: number): void {
+    for (const event of events) {
+      const key = latin1Of(event.key);
+      if (event.kind !== 'put' || !isHeartbeat(key, this.#root)) continue;
+      this.#pausedAt = Math.max(this.#pausedAt, this.#renewedAt.get(key) ?? 0);
+      this.#renewedAt.set(key, revision);
+    }
   }
 
   /** Judges a write outside Kubernetes by itself. */
@@ -133,12 +158,17 @@ export class WriteClassifier {
     return !isLeased && this.#isRecent(timesMs[routineWrites - 1]) ? 'routine' : 'step';
   }
 
-  #ofDeletion(key: string, object: ObjectKey, content: ValueContent | undefined): Role {
+  #ofDeletion(
+    key: string,
+    object: ObjectKey,
+    content: ValueContent | undefined,
+    seen: WriteTimeRange,
+  ): Role {
     const cause = [key, ...containersOf(object, this.#root)].find(
       (one) => this.#recall(one)?.content?.markedAt,
     );
     if (cause !== undefined) return { is: 'consequence', cause };
-    const isOld = content?.markedAt && !this.#isRecent(Date.parse(content.markedAt));
+    const isOld = content?.markedAt && seen.fromMs - Date.parse(content.markedAt) > memoryMs;
     return isOld && !this.#recall(key) ? { is: 'consequence', cause: key } : deletion;
   }
 

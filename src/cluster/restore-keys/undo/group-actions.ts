@@ -2,14 +2,12 @@ import { createHash } from 'node:crypto';
 import type { WriteTimeRange } from '../../../../machines/backup/change-log-segments.ts';
 import { parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
 import { isReleaseRecord, undoRules } from '../../../adapters/kubernetes/undo-rules.ts';
-import type { ClassifiedWrite, Source, Write } from './classify-writes.ts';
+import { type ClassifiedWrite, isUndated, type Source, type Write } from './classify-writes.ts';
 
 /** A longer pause ends an action. kubectl and Helm limit their rate, unlike a script. */
 export const maxPauseMs = { prefix: 1_000, writer: 3_000, deletion: 3_000, unknown: 3_000 };
 /** Helm waits this long for hooks and deletions by default. */
 const helmTimeoutMs = 5 * 60_000;
-/** A write that reached the backup this late has no time to group it by. */
-const maxDelayMs = 10_000;
 const checksumRange = 16 ** 6;
 const helm: Source = { kind: 'writer', name: undoRules.helm.manager };
 
@@ -43,10 +41,6 @@ export function isDeletion({ kind }: Pick<Write, 'kind'>): boolean {
   return kind === 'delete' || kind === 'mark';
 }
 
-export function isUndated({ fromMs, toMs }: WriteTimeRange): boolean {
-  return toMs - fromMs > maxDelayMs;
-}
-
 /** Groups classified writes, which it takes in order. */
 export class ActionGrouper {
   /** The oldest comes first. */
@@ -57,7 +51,6 @@ export class ActionGrouper {
   readonly #markedBy = new Map<string, Action>();
   /** The actions that began with an update of a release record, by its key. */
   readonly #releases = new Map<string, Action>();
-  #last = { revision: 0, isUndated: false };
 
   constructor(root: string) {
     this.#root = root;
@@ -69,22 +62,19 @@ export class ActionGrouper {
     this.#releases.clear();
   }
 
-  add({ write, role, event }: ClassifiedWrite, seen: WriteTimeRange): void {
+  add(classified: ClassifiedWrite, seen: WriteTimeRange): void {
+    const { write, role, event } = classified;
     const [{ key, revision, kind }, atMs] = [write, seen.toMs];
     if (role.is === 'consequence' && role.cause !== key)
       this.#markedBy.get(role.cause)?.contents.add(key);
     if (role.is !== 'step' && role.is !== 'expiry') return;
-    const previous = this.#last;
-    this.#last = { revision, isUndated: isUndated(seen) };
-    // S39: writes that reached the backup together may have been made hours apart.
-    if (revision !== previous.revision && (previous.isUndated || this.#last.isUndated))
-      this.interrupt();
-    if (role.is === 'expiry' && !this.#running(role.source, atMs)) return;
-    if (kind === 'delete') this.#resumeUninstall(key, atMs);
+    const running = (source: Source) => this.#running(source, classified, seen);
+    if (role.is === 'expiry' && !running(role.source)) return;
     const action =
-      (role.source.kind === 'deletion' ? this.#running(helm, atMs) : undefined) ??
-      this.#running(role.source, atMs) ??
-      this.#start(role.source, write, atMs);
+      (kind === 'delete' ? this.#resumeUninstall(key, atMs) : undefined) ??
+      (role.source.kind === 'deletion' ? running(helm) : undefined) ??
+      running(role.source) ??
+      this.#start(role.source, write, seen);
     const hash = createHash('sha256').update(`${revision} ${kind} ${key}`);
     if (event.kind === 'put') hash.update(event.value);
     action.checksum = (action.checksum + hash.digest().readUIntBE(0, 3)) % checksumRange;
@@ -94,18 +84,30 @@ export class ActionGrouper {
     if (kind === 'mark') this.#markedBy.set(key, action);
   }
 
-  #running(source: Source, atMs: number): Action | undefined {
+  #running(
+    source: Source,
+    { write, pausedAt }: ClassifiedWrite,
+    seen: WriteTimeRange,
+  ): Action | undefined {
     const action = this.#open.get(nameOf(source));
-    return action && atMs - action.endMs <= maxPauseMs[source.kind] ? action : undefined;
+    const last = action?.writes.at(-1)?.revision ?? 0;
+    if (action === undefined || last === write.revision) return action;
+    // S39: writes that reached the backup together may have been made hours apart. Only Kubernetes
+    // has heartbeats that show the pauses between them.
+    const mayHavePaused =
+      source.kind === 'prefix' ? action.isUndated || isUndated(seen) : last < pausedAt;
+    if (mayHavePaused) return undefined;
+    const atMs = isUndated(seen) ? seen.fromMs : seen.toMs;
+    return atMs - action.endMs <= maxPauseMs[source.kind] ? action : undefined;
   }
 
-  #start(source: Source, { key, kind }: Write, atMs: number): Action {
+  #start(source: Source, { key, kind }: Write, seen: WriteTimeRange): Action {
     const contents = new Set<string>();
     const action: Action = {
       source,
-      isUndated: this.#last.isUndated,
-      startMs: atMs,
-      endMs: atMs,
+      isUndated: isUndated(seen),
+      startMs: seen.toMs,
+      endMs: seen.toMs,
       writes: [],
       contents,
       checksum: 0,
@@ -118,14 +120,15 @@ export class ActionGrouper {
   }
 
   /** An uninstallation can pause for hooks. It shows only when Helm deletes the release record. */
-  #resumeUninstall(key: string, atMs: number): void {
+  #resumeUninstall(key: string, atMs: number): Action | undefined {
     const uninstall = this.#releases.get(key);
     this.#releases.delete(key);
-    if (uninstall === undefined || atMs - uninstall.endMs > helmTimeoutMs) return;
-    if (!uninstall.writes.slice(1).every(isDeletion)) return;
+    if (uninstall === undefined || atMs - uninstall.endMs > helmTimeoutMs) return undefined;
+    if (!uninstall.writes.slice(1).every(isDeletion)) return undefined;
+    const startOf = ({ writes }: Action) => writes[0]?.revision ?? 0;
     const namespaceOf = (one: string) => parseObjectKey(one, this.#root)?.namespace;
     for (const action of this.actions) {
-      if (action.source.kind !== 'deletion' || action.startMs < uninstall.startMs) continue;
+      if (action.source.kind !== 'deletion' || startOf(action) < startOf(uninstall)) continue;
       if (!action.writes.some((write) => namespaceOf(write.key) === namespaceOf(key))) continue;
       uninstall.writes = uninstall.writes.concat(action.writes);
       uninstall.checksum = (uninstall.checksum + action.checksum) % checksumRange;
@@ -135,8 +138,8 @@ export class ActionGrouper {
         this.#open.delete(nameOf(action.source));
     }
     uninstall.writes.sort((a, b) => a.revision - b.revision);
-    uninstall.endMs = atMs;
     this.#open.set(nameOf(helm), uninstall);
+    return uninstall;
   }
 }
 

@@ -106,7 +106,7 @@ test('S39: writes from a stop of the backup have no time, and are not grouped', 
   const { out, err } = await undo('--since', '10');
   expect(out).toMatch(/^13-14-\w+ +\S+Z .*\n12-12-\w+ +unknown .*\n11-11-\w+ +unknown .*\n$/m);
   expect(err).toContain('their time is unknown');
-  await undo(idOf(out, '/b'), '--yes');
+  expect((await undo(idOf(out, '/b'), '--yes')).err).toContain('only a part of the mistake');
   expect(written).toEqual({ '/b': 'b' });
 });
 

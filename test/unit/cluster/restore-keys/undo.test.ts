@@ -1,5 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
+import type {
+  StoredEvent,
+  WriteTimeRange,
+} from '../../../../machines/backup/change-log-segments.ts';
 import { contentOf } from '../../../../src/adapters/kubernetes/value-content.ts';
 import type { Outcome } from '../../../../src/cluster/restore-keys/key-plan.ts';
 import { refuseCreatedSince } from '../../../../src/cluster/restore-keys/live-changes.ts';
@@ -197,27 +200,41 @@ test.each<[string, [second: number, StoredEvent][], string[]]>([
     ['helm 1,2,3,5', 'deletion 4'],
   ],
 ])('in the list, %s', async (_, events, expected) => {
+  const timed = events.map(([second, event]) => [at(second), event] as const);
+  expect(await actionsOf(timed)).toEqual(expected);
+});
+
+const at = (from: number, to = from) => ({ fromMs: from * 1_000, toMs: to * 1_000 });
+
+async function actionsOf(events: readonly (readonly [WriteTimeRange, StoredEvent])[]) {
   const [classifier, grouper] = [new WriteClassifier('/registry'), new ActionGrouper('/registry')];
-  for (const [index, [second, event]] of events.entries()) {
-    const seen = { fromMs: second * 1_000, toMs: second * 1_000 };
+  for (const [index, [seen, event]] of events.entries()) {
     const change = { revision: index + 1, seen, leases: [], events: [event] };
     for (const write of await classifier.classify(change)) grouper.add(write, seen);
   }
-  const actions = [...grouper.actions].map(
+  return [...grouper.actions].map(
     ({ source, writes }) =>
       `${source.name ?? source.kind} ${writes.map(({ revision }) => revision)}`,
   );
-  expect(actions).toEqual(expected);
-});
+}
 
 test('S39: writes that reached the backup late are not grouped', async () => {
-  const [classifier, grouper] = [new WriteClassifier('/registry'), new ActionGrouper('/registry')];
-  const seen = { fromMs: 0, toMs: 60_000 };
-  for (const revision of [1, 2]) {
-    const change = { revision, seen, leases: [], events: [putOf(`/${revision}`, '')] };
-    for (const write of await classifier.classify(change)) grouper.add(write, seen);
-  }
-  expect(grouper.actions.size).toBe(2);
+  const events = ['/a', '/b'].map((key) => [at(0, 60), putOf(key, '')] as const);
+  expect(await actionsOf(events)).toEqual(['/ 1', '/ 2']);
+});
+
+test('S39: heartbeats separate the late writes of Kubernetes, and a delay alone does not', async () => {
+  const [one, other] = [update('leases/a/one', encrypted), update('leases/a/other', encrypted)];
+  const late = [
+    ...[one, other, mark('namespaces/a', 1), del('secrets/a/b'), del('clusterroles/b')],
+    ...[one, one, del('secrets/apps/earlier')],
+    ...[update(release, encrypted), one, one, del('secrets/apps/db'), one, one, del(release)],
+  ].map((event) => [at(0, 600), event] as const);
+  expect(await actionsOf([[at(0), del('clusterroles/a')], ...late])).toEqual([
+    'deletion 1,4,6',
+    'deletion 9',
+    'helm 10,13,16',
+  ]);
 });
 
 test('S39: a missing key is refused if a client has created it since the preview', async () => {
