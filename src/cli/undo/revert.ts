@@ -6,7 +6,7 @@ import { isWritten, type PlannedKey } from '../../cluster/restore-keys/key-plan.
 import { printableKey, type Selector } from '../../cluster/restore-keys/selector.ts';
 import type { Write } from '../../cluster/restore-keys/undo/classify-writes.ts';
 import { findAction, findWrites } from '../../cluster/restore-keys/undo/find-actions.ts';
-import { findNearbyWrites } from '../../cluster/restore-keys/undo/nearby-writes.ts';
+import { findNearbyWrites, releasedLocks } from '../../cluster/restore-keys/undo/nearby-writes.ts';
 import type { Period } from '../../cluster/restore-keys/undo/period-writes.ts';
 import { awaitLaterChanges, readUndoSource } from '../../cluster/restore-keys/undo/undo-source.ts';
 import { countOf } from '../output/amounts.ts';
@@ -41,10 +41,13 @@ export async function revert(
     const { deletions, routine } = await findNearbyWrites(action, root, backup);
     const writes = [...deletions, ...action.writes].sort((a, b) => a.revision - b.revision);
     const source = await readUndoSource({ writes, endMs: action.endMs }, selector, backup);
-    return { ...source, writes, routine, action };
+    const locks = releasedLocks(action, source).filter(({ key }) => !named.has(key));
+    for (const { key } of locks) source.values.delete(key);
+    const omitted = [...routine, ...locks].sort((a, b) => a.revision - b.revision);
+    return { ...source, writes, routine: omitted, action };
   });
   const { action, writes, values, outcomes } = read;
-  if (values.size === 0) {
+  if (outcomes.size === 0) {
     const message = 'There is nothing to undo: those writes left no change in the selected keys.';
     throw new E2dError(message, { code: 'E2D_ACTION_UNKNOWN' });
   }

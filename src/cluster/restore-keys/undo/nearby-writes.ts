@@ -2,6 +2,7 @@ import type { SearchContext } from '../changes-after.ts';
 import { type ClassifiedWrite, commonPrefix, type Write } from './classify-writes.ts';
 import { type Action, maxPauseMs } from './group-actions.ts';
 import { periodWrites } from './period-writes.ts';
+import type { UndoSource } from './undo-source.ts';
 
 /** How far before and after an action to look, if the writes never pause. */
 const marginMs = 5_000;
@@ -52,6 +53,26 @@ export async function findNearbyWrites(
       role.is === 'step' || deletions.has(write) ? [] : write,
     ),
   };
+}
+
+/**
+ * S39: returns the deletions that may be the release of a lock, if the action has other writes too.
+ * A restored lock would block its clients for as long as its former holder keeps the lease.
+ */
+export function releasedLocks(
+  { source, writes }: Action,
+  { values, outcomes }: UndoSource,
+): readonly Write[] {
+  if (source.kind !== 'prefix') return [];
+  const locks = writes.filter(
+    ({ key, kind, revision }, index) =>
+      kind === 'delete' &&
+      writes[index - 1]?.revision !== revision &&
+      writes[index + 1]?.revision !== revision &&
+      values.get(key)?.leaseId !== undefined &&
+      outcomes.get(key)?.digest === null,
+  );
+  return locks.length < writes.length ? locks : [];
 }
 
 /** Takes writes, the nearest first, until they pause or another action has one. */

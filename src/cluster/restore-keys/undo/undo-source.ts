@@ -14,7 +14,7 @@ import { readKeyHistories } from './key-histories.ts';
 
 /** What the planner needs to undo a mistake. */
 export interface UndoSource {
-  readonly values: ReadonlyMap<string, StoredValue>;
+  readonly values: Map<string, StoredValue>;
   readonly outcomes: ReadonlyMap<string, Outcome>;
 }
 

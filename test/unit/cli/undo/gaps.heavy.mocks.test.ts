@@ -71,6 +71,23 @@ test('S39: a key with a lease that a mistake has replaced does not count as crea
   expect(written).toEqual({ '/p/a': 'good' });
 });
 
+test.each([5, 100])(
+  'S39: a lock that is released at second %d, during an action, stays so',
+  async (at) => {
+    const changes = {
+      1: putOf('/p/lock', 'held', { leaseId: '7' }),
+      [at]: del('/p/a'),
+      [at + 0.5]: del('/p/lock'),
+    };
+    const { undo, written } = await backupOf([start(0, 10), { '/p/a': 'good' }, changes]);
+    const id = newestId((await undo('--since', '10')).out);
+    expect((await undo(id, '--yes')).err).toMatch(/^not undone +1 key: .*\n {2}\/p\/lock\n/m);
+    expect(written).toEqual({ '/p/a': 'good' });
+    await undo(id, '--key', '/p/lock', '--yes');
+    expect(written).toEqual({ '/p/a': 'good', '/p/lock': 'held' });
+  },
+);
+
 test('S39: names the busy and leased keys that an ID leaves out, and a period with them', async () => {
   const busy = Object.fromEntries([1, 2, 3, 4, 5].map((at) => [at, change('/p/busy', 'good')]));
   const changes = {
