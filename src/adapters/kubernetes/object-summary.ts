@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { decodeKubernetesValue, hasKubernetesPrefix } from './decode.ts';
+import { decodeKubernetesValue, hasKubernetesPrefix, type KubernetesObject } from './decode.ts';
 
 /** Custom resources reuse these field names with other types, which must not fail the parse. */
 function lenient<T extends z.ZodType>(schema: T) {
@@ -69,10 +69,14 @@ export interface InspectedValue {
   readonly hides?: 'kms-key' | 'everything';
 }
 
+export function summaryOf(object: KubernetesObject): ObjectSummary {
+  return summarySchema.parse(object);
+}
+
 export async function inspectValue(value: Uint8Array): Promise<InspectedValue> {
   const decoded = await decodeKubernetesValue(value);
   if (decoded.kind === 'other') return hasKubernetesPrefix(value) ? { hides: 'everything' } : {};
-  if (decoded.kind === 'object') return { object: summarySchema.parse(decoded.object) };
+  if (decoded.kind === 'object') return { object: summaryOf(decoded.object) };
   const { provider, keyName, kmsKeyId } = decoded;
   const encryptionKey = `${provider}:${keyName}`;
   if (kmsKeyId !== undefined) return { encryptionKey: `${encryptionKey} (key ID ${kmsKeyId})` };

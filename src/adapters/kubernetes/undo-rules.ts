@@ -28,6 +28,8 @@ export const undoRules = {
   sweep: { resources: [resources.namespaces, resources.definitions], passMs: 10_000 },
   /** The kubelet stops these as soon as they are marked, so that cannot be cancelled. */
   stoppedWhenMarked: ['pods'],
+  /** Kubernetes sets this annotation when it binds a claim. */
+  boundClaim: 'pv.kubernetes.io/bind-completed',
   /** These are the first that an operator encrypts. */
   oftenEncrypted: ['secrets'],
   helm: {

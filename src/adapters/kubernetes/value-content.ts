@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { decodeKubernetesValue, type KubernetesObject } from './decode.ts';
 import { type LastManagers, managersOf } from './likely-writer.ts';
+import { summaryOf } from './object-summary.ts';
 import { isKubernetesKey, undoRules } from './undo-rules.ts';
 
 /** What an undo needs to know about one version of a key. */
@@ -12,6 +13,8 @@ export interface ValueContent {
   readonly markedAt?: string | undefined;
   readonly isEncrypted?: boolean;
   readonly hasController?: boolean;
+  /** For a volume or a claim. Kubernetes deletes a `reclaimed` volume, because its claim is gone. */
+  readonly binding?: 'unbound' | 'bound' | 'reclaimed' | undefined;
   readonly ofStatus?: LastManagers | null;
   readonly ofContent?: LastManagers | null;
 }
@@ -46,6 +49,7 @@ export async function contentOf(value: Uint8Array): Promise<ValueContent> {
     digest: digestOf(incomplete || largeNumber.test(essence) ? value : essence),
     markedAt,
     hasController: ownerReferences.some(({ controller }) => controller),
+    binding: bindingOf(object),
     ...managersOf(object),
   };
 }
@@ -54,10 +58,23 @@ export async function contentOf(value: Uint8Array): Promise<ValueContent> {
 export async function releaseOf(value: Uint8Array): Promise<string | undefined> {
   const decoded = await decodeKubernetesValue(value);
   if (decoded.kind !== 'object') return undefined;
-  const annotations = fieldsSchema.parse(
-    fieldsSchema.parse(decoded.object.metadata)['annotations'],
-  );
+  const annotations = annotationsOf(decoded.object);
   return undoRules.helm.annotations.map((name) => annotations[name]).join('/');
+}
+
+function annotationsOf({ metadata }: KubernetesObject) {
+  return fieldsSchema.parse(fieldsSchema.parse(metadata)['annotations']);
+}
+
+function bindingOf(object: KubernetesObject): ValueContent['binding'] {
+  if (object.kind === 'PersistentVolumeClaim')
+    return undoRules.boundClaim in annotationsOf(object) ? 'bound' : 'unbound';
+  if (object.kind !== 'PersistentVolume') return undefined;
+  const { spec, status } = summaryOf(object);
+  if (!spec?.claimRef?.uid) return 'unbound';
+  const isReclaimed =
+    status?.phase === 'Released' && spec.persistentVolumeReclaimPolicy === 'Delete';
+  return isReclaimed ? 'reclaimed' : 'bound';
 }
 
 /** Finalizers are removed one by one during a deletion, which is a part of that deletion. */

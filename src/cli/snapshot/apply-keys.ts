@@ -133,7 +133,12 @@ function incompleteError(refused: readonly KeyRow[], task: KeyTask, context: Key
   if (!areAll('encryption-key-unknown')) {
     // For an undo, the second deletion is a later change.
     const flags = task.name === 'undo' && reasons.has('deleted-again') ? ['--overwrite'] : [];
-    return error(`Resolve the problems above, then run: ${pinnedCommand(task, context, flags)}`);
+    // S28: no command of e2d brings back the data of a volume.
+    const advice = reasons.has('claim-missing')
+      ? 'If the data of a volume was destroyed, create a new claim with kubectl, and fill it from ' +
+        'your storage backup. If there are other problems above, resolve them'
+      : 'Resolve the problems above';
+    return error(`${advice}, then run: ${pinnedCommand(task, context, flags)}`);
   }
   return error(
     'Check that the EncryptionConfiguration of every API server has that key or provider, or that ' +

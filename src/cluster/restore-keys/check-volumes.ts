@@ -75,7 +75,9 @@ async function keepNewVolume(
 const encryptedMessage =
   'It is encrypted, so e2d cannot see its claim or its reclaim policy. Without the claim, ' +
   'Kubernetes may destroy its data. Restore the claim first, and then pass --force.';
-const lostMessage = 'Its volume cannot be restored, so the claim would become Lost.';
+const lostMessage =
+  'Its volume cannot be restored, so the claim would become Lost. Pods that mount it stay Pending ' +
+  'until you create a new claim. A StatefulSet creates one itself, and starts with an empty volume.';
 const releasedMessage =
   'It was already released, so Kubernetes has destroyed its data or would do so. If the data ' +
   'still exists, restore the volume from a point in time when it was bound.';

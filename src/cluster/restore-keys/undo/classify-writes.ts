@@ -168,6 +168,8 @@ export class WriteClassifier {
       (one) => this.#recall(one)?.content?.markedAt,
     );
     if (cause !== undefined) return { is: 'consequence', cause };
+    if ((content ?? this.#recall(key)?.content)?.binding === 'reclaimed')
+      return { is: 'consequence', cause: key };
     const isOld = content?.markedAt && seen.fromMs - Date.parse(content.markedAt) > memoryMs;
     return isOld && !this.#recall(key) ? { is: 'consequence', cause: key } : deletion;
   }
@@ -180,6 +182,9 @@ export class WriteClassifier {
   ): Role {
     if (content.isEncrypted)
       return this.#nowMs - this.#lastWriter.atMs <= sameWriterMs ? this.#lastWriter.role : unknown;
+    // Binding often follows in the second of the creation, so its manager cannot be told apart.
+    if (content.binding === 'bound' && (isCreated || previous?.binding === 'unbound'))
+      return routine;
     // Without a recent version to compare, a new time for the status shows what was written.
     const isOfStatus = previous
       ? previous.digest === content.digest

@@ -188,3 +188,11 @@ test('a Helm release comes back with its own Jobs and Pods, and no others', asyn
     [record, job, pod].map((name) => ({ name, action: 'create' })),
   );
 });
+
+test('S28: says how to continue without a volume that Kubernetes has destroyed', async () => {
+  const key = '/registry/persistentvolumes/v';
+  const spec = { claimRef: { uid: 'a' }, persistentVolumeReclaimPolicy: 'Delete' };
+  const volume = JSON.stringify({ apiVersion: 'v1', kind: 'PersistentVolume', metadata: {}, spec });
+  const { undo } = await backupOf([start(0, 10), { [key]: volume }, { 1: del(key) }]);
+  expect((await undo('10..11', '--key', key, '--yes')).err).toContain('create a new claim');
+});

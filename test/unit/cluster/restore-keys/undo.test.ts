@@ -127,6 +127,14 @@ const by = (manager: string, second: number, subresource?: string) => ({
 const mark = (key: string, second: number) =>
   update(key, { metadata: { deletionTimestamp: timeOf(second) } });
 const leased = (key: string) => putOf(key, '', { leaseId: '1' });
+const volume = (phase: string, policy: string, metadata = {}) => ({
+  kind: 'PersistentVolume',
+  metadata,
+  spec: { claimRef: { uid: 'a' }, persistentVolumeReclaimPolicy: policy },
+  status: { phase },
+});
+const claim = (metadata: object) =>
+  update('persistentvolumeclaims/a/b', { kind: 'PersistentVolumeClaim', metadata });
 const release = 'secrets/apps/sh.helm.release.v1.db.v1';
 
 test.each<[string, [second: number, StoredEvent][], string[]]>([
@@ -159,6 +167,35 @@ test.each<[string, [second: number, StoredEvent][], string[]]>([
       [1, update('secrets/a/e', encrypted)],
     ],
     ['one 1,3,4', 'two 2'],
+  ],
+  [
+    'binding and reclaiming a volume are no actions, but other deletions of one are',
+    [
+      [0, claim({})],
+      [0, update('persistentvolumes/a', { kind: 'PersistentVolume' })],
+      [0, update('persistentvolumes/a', volume('Pending', 'Delete'))],
+      [0, claim({ annotations: { 'pv.kubernetes.io/bind-completed': 'yes' } })],
+      [
+        9,
+        update(
+          'persistentvolumes/a',
+          volume('Released', 'Delete', { deletionTimestamp: timeOf(9) }),
+        ),
+      ],
+      [9, del('persistentvolumes/a')],
+      [
+        9,
+        update(
+          'persistentvolumes/b',
+          volume('Released', 'Retain', { deletionTimestamp: timeOf(9) }),
+        ),
+      ],
+      [
+        9,
+        update('persistentvolumes/c', volume('Bound', 'Delete', { deletionTimestamp: timeOf(9) })),
+      ],
+    ],
+    ['unknown 1,2', 'deletion 7,8'],
   ],
   [
     'the contents of a namespace are no action of their own',
