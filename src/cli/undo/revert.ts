@@ -53,8 +53,8 @@ export async function revert(
   }
   if (action?.isUndated) {
     context.warn(
-      'These writes reached the backup late, so they may be only a part of the mistake. Check the ' +
-        'actions next to this one in the list.',
+      'These writes reached the backup late, so they may be only a part of the mistake, or ' +
+        'include good ones. Check each key, and the actions next to this one in the list.',
     );
   }
   const [first = 0, last = 0] = [writes[0]?.revision, writes.at(-1)?.revision];

@@ -14,8 +14,8 @@ const helm: Source = { kind: 'writer', name: undoRules.helm.manager };
 /** Writes that probably belong together. */
 export interface Action {
   readonly source: Source;
-  /** True if the backup learned of it late. Its times then only say when that was. */
-  readonly isUndated: boolean;
+  /** True if the backup learned of a part of it late. Its times then only say when that was. */
+  isUndated: boolean;
   readonly startMs: number;
   endMs: number;
   /** In order, and never empty. */
@@ -80,6 +80,7 @@ export class ActionGrouper {
     action.checksum = (action.checksum + hash.digest().readUIntBE(0, 3)) % checksumRange;
     // Leases that keep expiring must not keep the action open.
     if (role.is === 'step') action.endMs = atMs;
+    action.isUndated ||= isUndated(seen);
     action.writes.push(write);
     if (kind === 'mark') this.#markedBy.set(key, action);
   }
@@ -105,7 +106,7 @@ export class ActionGrouper {
     const contents = new Set<string>();
     const action: Action = {
       source,
-      isUndated: isUndated(seen),
+      isUndated: false,
       startMs: seen.toMs,
       endMs: seen.toMs,
       writes: [],
