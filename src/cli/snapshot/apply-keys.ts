@@ -49,6 +49,8 @@ export interface KeyTask {
   review(keys: readonly PlannedKey[]): Promise<readonly string[]>;
   /** The start of the last sentence, such as `Restored 2 keys`. */
   summary(written: number): string;
+  /** Returns what to print after the keys were written. */
+  epilogue?(rows: readonly PlannedKey[]): string;
 }
 
 /** Runs `work` with the running cluster, a progress line, and a file for large values. */
@@ -99,8 +101,10 @@ export async function applyKeys(task: KeyTask, context: KeyRun): Promise<number>
   if (!isDryRun && planned.length > 0)
     await confirmAndWrite({ groups, options, asksAfter }, task, context);
   const refused = rows.filter(({ verdict }) => verdict.action === 'refuse');
+  const epilogue = task.epilogue?.(groups.flat());
   if (isJson) {
     await print(renderJson({ ...task.fields, dryRun: isDryRun }, rows), context);
+    if (epilogue) terminal.err(epilogue);
     return refused.length === 0 ? 0 : 1;
   }
   if (!isDryRun) {
@@ -110,6 +114,7 @@ export async function applyKeys(task: KeyTask, context: KeyRun): Promise<number>
     const rest =
       refused.length > 0 ? `${skipped}, and refused ${refused.length}` : `and ${skipped}`;
     terminal.out(`${task.summary(count)}, ${rest}.\n`);
+    if (epilogue) terminal.err(epilogue);
   }
   if (refused.length === 0) return 0;
   throw incompleteError(refused, task, context);
@@ -127,7 +132,7 @@ function incompleteError(refused: readonly KeyRow[], task: KeyTask, context: Key
       code: 'E2D_KEYS_INCOMPLETE',
       remedy,
     });
-  if (areAll('conflict')) return error('Keys that were changed again are left as they are.');
+  if (areAll('conflict')) return error('Each refused key was changed again, and is left as it is.');
   if (hasAmbiguous(refused)) return error('Follow the advice above for each key.');
   // --force also overrides other conflicts, so it is suggested only if no other was found.
   if (!areAll('encryption-key-unknown')) {
@@ -138,6 +143,13 @@ function incompleteError(refused: readonly KeyRow[], task: KeyTask, context: Key
       ? 'If the data of a volume was destroyed, create a new claim with kubectl, and fill it from ' +
         'your storage backup. If there are other problems above, resolve them'
       : 'Resolve the problems above';
+    // S37: the same command would discard the writes that this run has just protected.
+    if (reasons.has('changed') && (flags.length > 0 || isOn('overwrite', context.invocation))) {
+      const kept =
+        'The writes that clients made after the preview were kept. Another run with --overwrite ' +
+        'would discard them.';
+      return error(areAll('changed') ? kept : `${kept} ${advice}, and select only the other keys.`);
+    }
     return error(`${advice}, then run: ${pinnedCommand(task, context, flags)}`);
   }
   return error(

@@ -10,7 +10,8 @@ const maxNamed = 3;
 export function effectsOf({ writes }: Pick<Action, 'writes'>) {
   const effects = new Map<string, 'deleted' | 'changed' | 'created'>();
   for (const write of writes) {
-    const isNew = (effects.get(write.key) ?? write.kind).startsWith('create');
+    const isNew =
+      (effects.get(write.key) ?? write.kind).startsWith('create') && !write.isReplacement;
     effects.set(write.key, isDeletion(write) ? 'deleted' : isNew ? 'created' : 'changed');
   }
   const keys = { deleted: [] as string[], changed: [] as string[], created: [] as string[] };

@@ -6,7 +6,11 @@ import { isWritten, type PlannedKey } from '../../cluster/restore-keys/key-plan.
 import { printableKey, type Selector } from '../../cluster/restore-keys/selector.ts';
 import type { Write } from '../../cluster/restore-keys/undo/classify-writes.ts';
 import { findAction, findWrites } from '../../cluster/restore-keys/undo/find-actions.ts';
-import { findNearbyWrites, releasedLocks } from '../../cluster/restore-keys/undo/nearby-writes.ts';
+import {
+  findNearbyWrites,
+  recreatedKeys,
+  releasedLocks,
+} from '../../cluster/restore-keys/undo/nearby-writes.ts';
 import type { Period } from '../../cluster/restore-keys/undo/period-writes.ts';
 import { awaitLaterChanges, readUndoSource } from '../../cluster/restore-keys/undo/undo-source.ts';
 import { countOf } from '../output/amounts.ts';
@@ -14,6 +18,7 @@ import { commandFlag, isOn } from '../own-flags.ts';
 import { applyKeys, type KeyRun, type KeyTask, listsAllKeys } from '../snapshot/apply-keys.ts';
 import { keyAsJson, line, section } from '../snapshot/render-keys.ts';
 import { describeAction } from './describe-action.ts';
+import { describeWayBack } from './way-back.ts';
 
 /** Reverts the action with an ID, or the selected writes of a period. */
 export async function revert(
@@ -43,7 +48,16 @@ export async function revert(
     const source = await readUndoSource({ writes, endMs: action.endMs }, selector, backup);
     const locks = releasedLocks(action, source).filter(({ key }) => !named.has(key));
     for (const { key } of locks) source.values.delete(key);
-    const omitted = [...routine, ...locks].sort((a, b) => a.revision - b.revision);
+    const recreated = recreatedKeys(writes, routine);
+    for (const [key, revision] of recreated) {
+      const isDuringAction = revision < (writes.at(-1)?.revision ?? 0);
+      if (isDuringAction && !named.has(key) && !isOn('overwrite', invocation))
+        source.values.delete(key);
+    }
+    // A key is listed either in the plan or as left out.
+    const omitted = [...routine, ...locks]
+      .filter(({ key }) => !(recreated.has(key) && source.values.has(key)))
+      .sort((a, b) => a.revision - b.revision);
     return { ...source, writes, routine: omitted, action };
   });
   const { action, writes, values, outcomes } = read;
@@ -75,6 +89,7 @@ export async function revert(
       return [...diffs, ...routine.render(listsAllKeys(invocation))];
     },
     summary: (count) => `Reverted ${countOf(count, 'key')}`,
+    epilogue: (keys) => describeWayBack(keys, invocation),
   };
   return applyKeys(task, context);
 }
@@ -88,7 +103,7 @@ function describeRoutine(
   const [from = first, to = last] = [writes[0]?.revision, writes.at(-1)?.revision];
   const period = `${Math.min(from, first) - 1}..${Math.max(to, last)}`;
   const text =
-    ': written at the same time, but with a lease or often, which looks routine. To undo those ' +
+    ': writes to keys that have a lease or change often count as routine. To undo these ' +
     `writes too, pass the period ${period} instead of the ID, with --prefix or --key.`;
   return {
     json: rows.length === 0 ? null : { period, keys: rows.map(({ key }) => keyAsJson(key)) },

@@ -58,9 +58,10 @@ function checkAmbiguity(
   if (chosenPoint === undefined || Number(createRevision) <= chosenPoint.revision) return null;
   const message =
     `Cannot tell which value you want: it was deleted, created again at revision ${createRevision}, ` +
-    `and changed at revision ${modRevision}. Select only this key. For the value before its last ` +
+    `and changed at revision ${modRevision}. For the value before its last ` +
     `change, pass --at ${Number(modRevision) - 1}. For the value before the deletion, pass ` +
-    `--at ${chosenPoint.name}.`;
+    `--at ${chosenPoint.name}. If you selected other keys too, leave them out, because --at ` +
+    'applies to all of them.';
   return { action: 'refuse', reason: 'ambiguous', message };
 }
 

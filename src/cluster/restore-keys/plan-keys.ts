@@ -31,6 +31,7 @@ import type { StoredValue } from './stored-values.ts';
 export type LiveKeys = Pick<RawKeys, 'read' | 'scan' | 'hasLease'>;
 
 const discardWarnings = ['It was changed again since, and that change will be discarded.'];
+const permanentWarning = 'Its lease has expired. It is written without one, so it never expires.';
 const finalizerWarning =
   'Finalizers may already have destroyed things outside etcd, such as volumes or load balancers.';
 
@@ -77,6 +78,10 @@ export async function planKeys(
   await checkConflicts(planned, cluster, options);
   const groups = groupByOwner(planned, options);
   await checkVolumes(planned, cluster, options);
+  for (const one of planned) {
+    const isPut = isWritten(one) && one.verdict.action !== 'delete';
+    if (isPut && one.leaseId !== one.stored.leaseId) addWarning(one, permanentWarning);
+  }
   for (const one of planned.filter(cancelsDeletion))
     addWarning(
       one,

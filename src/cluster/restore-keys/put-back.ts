@@ -197,7 +197,7 @@ async function tryWrite(batch: readonly PlannedKey[], cluster: Cluster): Promise
       for (const planned of batch) planned.writtenAt = revision;
       return null;
     }
-    const message = 'Another client changed it during the restore. Its change was kept.';
+    const message = 'Another client changed it after the preview. Its change was kept.';
     return { action: 'refuse', reason: 'changed', message };
   } catch (error) {
     if (isTooLarge(error)) {

@@ -36,6 +36,8 @@ export interface Write {
   readonly revision: number;
   /** `mark` begins or continues the deletion of a Kubernetes object. */
   readonly kind: 'create' | 'change' | 'mark' | 'delete';
+  /** It creates a key just after a deletion that looked routine. */
+  readonly isReplacement?: true;
 }
 
 export type Role =
@@ -65,6 +67,7 @@ interface Remembered {
   readonly timesMs: readonly number[];
   readonly content: ValueContent | undefined;
   readonly isLeased: boolean;
+  readonly isRoutineDeletion: boolean;
 }
 
 const routine: Role = { is: 'routine' };
@@ -123,15 +126,24 @@ export class WriteClassifier {
       else if (events.length > 1) role = unknown;
       else if (isReleaseRecord(object)) role = byWriter(undoRules.helm.manager);
       else role = this.#ofPut(content, this.#recall(key)?.content, kind === 'create', seen);
+      const previous = this.#recall(key);
+      const isReplacement =
+        previous?.isRoutineDeletion && this.#nowMs - (previous.timesMs[0] ?? 0) <= lockMs;
       classified.push({
-        write: { key, revision, kind: content?.markedAt ? 'mark' : kind },
+        write: {
+          key,
+          revision,
+          kind: content?.markedAt ? 'mark' : kind,
+          ...(isReplacement && { isReplacement }),
+        },
         role,
         event,
         pausedAt,
       });
-      const timesMs = [this.#nowMs, ...(this.#recall(key)?.timesMs ?? [])].slice(0, routineWrites);
+      const timesMs = [this.#nowMs, ...(previous?.timesMs ?? [])].slice(0, routineWrites);
       const isLeased = event.kind === 'put' && event.leaseId !== undefined;
-      this.#recent.set(key, { timesMs, content, isLeased });
+      const isRoutineDeletion = !object && kind === 'delete' && role.is !== 'step';
+      this.#recent.set(key, { timesMs, content, isLeased, isRoutineDeletion });
     }
     return classified;
   }

@@ -9,6 +9,8 @@ import { type Action, ActionGrouper, idOf, isDeletion, parseActionId } from './g
 import { type Period, periodWrites } from './period-writes.ts';
 import { afterRevision, type MissingRevisions, startAfter } from './timeline-changes.ts';
 
+const restoreKeys = '"e2d snapshot restore-keys"';
+
 export interface ActionList {
   /** The newest comes first. */
   readonly actions: readonly Action[];
@@ -66,41 +68,65 @@ export async function findAction(
   );
 }
 
+export interface BackupEnd {
+  /** The backup's last revision. Set only if the cluster has later changes. */
+  readonly endsAt?: number;
+}
+
 /** S26: returns the selected writes of a period, or refuses if the backup may lack some. */
 export async function findWrites(
   period: Period,
   selector: Selector,
-  context: SearchContext,
+  context: SearchContext & BackupEnd,
 ): Promise<Mistake> {
   const start = await startAfter(period.since, context);
   if (start !== undefined) {
     const { takenAt, revision } = start.record;
-    throw incompleteError(`the changes start at ${takenAt} (revision ${revision})`);
+    throw incompleteError(
+      `the changes start at ${takenAt} (revision ${revision})`,
+      `If the mistake came later, start the period at ${revision}. Otherwise use ${restoreKeys} with --at.`,
+    );
   }
   const writes: Write[] = [];
   let endMs = 0;
   for await (const step of periodWrites(period, selector.root, context)) {
-    if (step.kind === 'gap')
-      throw incompleteError(`the change log lacks ${revisions(step.from, step.to)}`);
+    if (step.kind === 'gap') {
+      throw incompleteError(
+        `the change log lacks ${revisions(step.from, step.to)}`,
+        `If the mistake is in that gap, use ${restoreKeys} with --at ${step.from - 1}. Otherwise ` +
+          'choose a period before or after the gap.',
+      );
+    }
     for (const { write, role } of step.writes) {
       const isOfController = role.is === 'routine' && parseObjectKey(write.key, selector.root);
       const counts = !isOfController || isDeletion(write) || selector.isExplicit(write.key);
       if (!counts || !selector.matches(write.key)) continue;
       if (period.since.kind === 'time' && step.seen.fromMs <= period.since.timeMs)
-        throw incompleteError(`revision ${step.revision} may have been written before it began`);
+        throw incompleteError(
+          `revision ${step.revision} may have been written before it began`,
+          'Give its ends as revisions from "e2d snapshot log".',
+        );
       writes.push(write);
       endMs = step.seen.toMs;
     }
   }
   if (writes.length > 0) return { writes, endMs };
+  const [{ endsAt }, { until }] = [context, period];
+  if (endsAt !== undefined && (until.kind !== 'revision' || until.revision > endsAt)) {
+    throw new E2dError(
+      `The backup ends at revision ${endsAt}. Up to there, that period has no change to the selected keys.`,
+      {
+        code: 'E2D_ACTION_UNKNOWN',
+        remedy:
+          'If the backup has stopped, start it again. When it has caught up, repeat this command.',
+      },
+    );
+  }
   throw new E2dError('The backup has no change to the selected keys in that period.', {
     code: 'E2D_ACTION_UNKNOWN',
   });
 }
 
-function incompleteError(reason: string): E2dError {
-  return new E2dError(`Cannot undo that period: ${reason}.`, {
-    code: 'E2D_CHAIN_BROKEN',
-    remedy: 'Choose a shorter period, or give its ends as revisions from "e2d snapshot log".',
-  });
+function incompleteError(reason: string, remedy: string): E2dError {
+  return new E2dError(`Cannot undo that period: ${reason}.`, { code: 'E2D_CHAIN_BROKEN', remedy });
 }

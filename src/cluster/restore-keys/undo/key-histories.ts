@@ -65,8 +65,8 @@ export async function readKeyHistories(
   for await (const step of timelineChanges(since, context, selector.selection)) {
     if (step.kind === 'gap') {
       context.warn(
-        `The change log lacks ${revisions(step.from, step.to)}. A change there counts as a ` +
-          'conflict only if the live value shows it.',
+        `The change log lacks ${revisions(step.from, step.to)}. e2d cannot see the writes in ` +
+          'that gap. If a client wrote a key there and left the same value, that is no conflict.',
       );
       continue;
     }

@@ -75,6 +75,22 @@ export function releasedLocks(
   return locks.length < writes.length ? locks : [];
 }
 
+/**
+ * Returns the keys that an action deleted and a routine write created again, with its revision.
+ * S39: that write may be of the key's own client, so it does not become a part of the action.
+ */
+export function recreatedKeys(
+  own: readonly Write[],
+  routine: readonly Write[],
+): ReadonlyMap<string, number> {
+  const lasts = new Map(own.map((write) => [write.key, write]));
+  const creations = routine.filter(({ key, kind, revision }) => {
+    const last = lasts.get(key);
+    return kind === 'create' && last?.kind === 'delete' && last.revision < revision;
+  });
+  return new Map(creations.toReversed().map(({ key, revision }) => [key, revision]));
+}
+
 /** Takes writes, the nearest first, until they pause or another action has one. */
 function untilPause(writes: readonly TimedWrite[], fromMs: number): readonly TimedWrite[] {
   const end = writes.findIndex(

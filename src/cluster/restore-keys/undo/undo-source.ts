@@ -4,11 +4,12 @@ import { E2dError } from '../../../base/errors/e2d-error.ts';
 import { catchUpWithCluster } from '../await-backup.ts';
 import { readBeforeDeletion } from '../find-deletion.ts';
 import type { Outcome } from '../key-plan.ts';
+import { liveRevision } from '../live-changes.ts';
 import type { RestoreContext } from '../request.ts';
 import { printableKey, type Selector, selectorOf } from '../selector.ts';
 import type { StoredValue } from '../stored-values.ts';
 import { deletedByHelm, findDeletions, volumeKeyOf, withDependents } from './dependents.ts';
-import type { Mistake } from './find-actions.ts';
+import type { BackupEnd, Mistake } from './find-actions.ts';
 import { isDeletion } from './group-actions.ts';
 import { readKeyHistories } from './key-histories.ts';
 
@@ -26,14 +27,19 @@ export async function awaitLaterChanges(
   { root }: Selector,
   waitMs: number,
   context: RestoreContext,
-): Promise<RestoreContext> {
+): Promise<RestoreContext & BackupEnd> {
   const selector = selectorOf({ prefixes: [''], kubernetesPrefix: root });
   try {
     return await catchUpWithCluster({ selector, at: null, waitMs }, context, 'change');
   } catch (error) {
     if (!(error instanceof E2dError) || error.code !== 'E2D_DELETION_UNKNOWN') throw error;
-    context.warn(`${error.message} Newer writes are not undone, and count as conflicts.`);
-    return context;
+    const endsAt = (await context.backup.plan({ kind: 'latest' }, context.seeker)).revision ?? 0;
+    context.warn(
+      `The backup ends at revision ${endsAt}, but the cluster is at revision ` +
+        `${await liveRevision(context)}. e2d cannot undo the writes in between. A key whose ` +
+        'value they changed is a conflict.',
+    );
+    return { ...context, endsAt };
   }
 }
 

@@ -130,6 +130,7 @@ test('keeps live leases, and reports expired ones, unknown names and its own key
   expect(await leases()).toEqual([alive]);
   expect(await restoreKeys('/lease/expired', '--include-expired', ...at)).toMatchObject({
     exit: 0,
+    err: expect.stringContaining('so it never expires'),
   });
   expect(await leases()).toEqual([alive, '0']);
 });

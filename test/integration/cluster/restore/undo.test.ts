@@ -149,9 +149,20 @@ test('an undo takes back the removal of a lease, and the addition of one', async
   const from = await put('/leases/b', 'same');
   await putLeased('/leases/b');
   const to = await put('/leases/a', 'same');
-  await undo(`${from}..${to}`, '--prefix', '/leases/', '--yes');
-  const { kvs } = await etcd.getAll().prefix('/leases/').exec();
-  expect(kvs.map((pair) => pair.lease)).toEqual([lease, '0']);
+  const { err } = await undo(`${from}..${to}`, '--prefix', '/leases/', '--yes');
+  const leases = async () =>
+    (await etcd.getAll().prefix('/leases/').exec()).kvs.map((pair) => pair.lease);
+  expect(await leases()).toEqual([lease, '0']);
+
+  const [, wayBack = ''] = /^To revert this undo: e2d (.*)$/m.exec(err) ?? [];
+  expect(wayBack).not.toContain('--yes');
+  expect(await callE2d(...wayBack.split(' '), '--yes')).toMatchObject({ exit: 0 });
+  expect(await leases()).toEqual(['0', lease]);
+
+  await etcd.leaseClient.leaseRevoke({ ID: lease });
+  await del('/leases/a');
+  const expired = ['--key', '/leases/a', '--include-expired', '--overwrite', '--dry-run'];
+  expect((await undo(`${from}..${to}`, ...expired)).out).toContain('so it never expires');
 });
 
 test('S39: a plain key has no status to ignore', async () => {

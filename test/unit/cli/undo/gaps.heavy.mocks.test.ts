@@ -1,5 +1,7 @@
 import { expect, test, vi } from 'vitest';
+import { E2dError } from '../../../../src/base/errors/e2d-error.ts';
 import { confirm } from '../../../../src/cli/output/confirm.ts';
+import { catchUpWithCluster } from '../../../../src/cluster/restore-keys/await-backup.ts';
 import { putOf } from '../../cluster/backup/change-log/segments/samples.ts';
 import { backupOf, start } from '../snapshot/mocked-backup.ts';
 import { del, taken } from '../snapshot/stored-history.ts';
@@ -22,9 +24,11 @@ test('S26: lists across a gap and names it, and undoes an action but no period a
   const { out, err } = await undo('--since', '10');
   expect(err).toContain('The change log lacks revisions 12 to 15.');
   expect((await undo('--since', '15')).out).toContain(idOf(out, '/b'));
-  expect((await undo('10..16', '--prefix', '/', '--yes')).err).toContain('Cannot undo that period');
+  expect((await undo('10..16', '--prefix', '/', '--yes')).err).toMatch(
+    /Cannot undo that period.*restore-keys" with --at 11\./s,
+  );
   expect(written).toEqual({});
-  expect((await undo(idOf(out, '/a'), '--yes')).err).toContain('only if the live value shows it');
+  expect((await undo(idOf(out, '/a'), '--yes')).err).toContain('cannot see the writes in that gap');
   expect(await undo(idOf(out, '/b'), '--yes')).toMatchObject({ exit: 0 });
   expect(written).toEqual({ '/a': 'old', '/b': 'new' });
 });
@@ -67,8 +71,45 @@ test('S39: a key with a lease that a mistake has replaced does not count as crea
   };
   const { undo, written, setLive } = await backupOf([start(0, 10), {}, changes]);
   setLive('/p/a', 'bad');
-  await undo(newestId((await undo('--since', '10')).out), '--delete-created', '--yes');
+  const { out } = await undo('--since', '10');
+  expect(out).toContain('changed /p/a');
+  await undo(newestId(out), '--delete-created', '--yes');
   expect(written).toEqual({ '/p/a': 'good' });
+});
+
+test('S39: a key that a routine write creates again during an action is named once', async () => {
+  const changes = {
+    10: del('/p/leased'),
+    10.2: putOf('/p/leased', 'new', { leaseId: '7' }),
+    10.4: del('/p/a'),
+  };
+  const before = { '/p/a': 'good', '/p/leased': 'good' };
+  const { undo, written, setLive } = await backupOf([start(0, 10), before, changes]);
+  setLive('/p/leased', 'new', { leaseId: '7' });
+  const id = newestId((await undo('--since', '10')).out);
+  const { exit, err } = await undo(id, '--yes');
+  expect(err).toMatch(/^not undone +1 key: .* 10\.\.13 .*\n {2}\/p\/leased\n/m);
+  expect([exit, written]).toEqual([0, { '/p/a': 'good' }]);
+  expect((await undo(id, '--overwrite', '--yes')).err).not.toContain('not undone');
+  expect(written).toEqual(before);
+});
+
+test('says that the backup ends before a period', async () => {
+  const { undo } = await backupOf([start(0, 10), { '/a': 'old' }, { 1: del('/a') }]);
+  vi.mocked(catchUpWithCluster).mockRejectedValue(
+    new E2dError('Behind.', { code: 'E2D_DELETION_UNKNOWN' }),
+  );
+  const errorOf = async (period: string) => (await undo(period, '--key', '/b')).err;
+  expect(await errorOf('14..16')).toMatch(/ends at revision 11\. .*start it again/s);
+  expect(await errorOf('10..11')).not.toContain('start it again');
+});
+
+test('with --overwrite, does not say that all changed keys were left', async () => {
+  const changes = { 1: putOf('/a', 'bad'), 2: change('/a', 'later') };
+  const { undo, setLive } = await backupOf([start(0, 10), {}, changes]);
+  setLive('/a', 'later');
+  const { err } = await undo('10..11', '--key', '/a', '--overwrite', '--delete-created', '--yes');
+  expect(err).toContain('Each refused key was changed again');
 });
 
 test.each([5, 100])(
@@ -142,10 +183,11 @@ test('S39: a key that a client creates and deletes after the preview stays delet
   vi.mocked(confirm).mockImplementationOnce(async () => {
     liveEvents.push(putOf('/a', 'new', { version: 1 }), del('/a'));
   });
-  expect(await undo('10..12', '--prefix', '/', '--overwrite')).toMatchObject({
-    exit: 1,
-    out: 'Reverted 1 key, skipped 0, and refused 1.\n',
-  });
+  const result = await undo('10..12', '--prefix', '/', '--overwrite');
+  expect(result).toMatchObject({ exit: 1, out: 'Reverted 1 key, skipped 0, and refused 1.\n' });
+  // S37: no command is offered that would discard the client's write.
+  expect(result.err).toContain('Another run with --overwrite would discard them');
+  expect(result.err).not.toMatch(/e2d undo .*--overwrite/);
   expect(written).toEqual({ '/b': 'old' });
 });
 

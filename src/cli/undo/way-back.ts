@@ -1,0 +1,38 @@
+import { shellQuote } from '../../../machines/shell-quote.ts';
+import type { PlannedKey } from '../../cluster/restore-keys/key-plan.ts';
+import { printableKey } from '../../cluster/restore-keys/selector.ts';
+import { commonPrefix } from '../../cluster/restore-keys/undo/classify-writes.ts';
+import type { Invocation } from '../command.ts';
+import { commandLineWith } from '../output/command-line.ts';
+import { revertFlags } from './revert-flags.ts';
+
+const maxPrefixes = 5;
+const droppedFlags = [
+  'key',
+  'prefix',
+  'keys-from',
+  'namespace',
+  'json',
+  ...Object.keys(revertFlags),
+];
+
+/** Gives the command that reverts an undo, because the list may fold its writes away as routine. */
+export function describeWayBack(planned: readonly PlannedKey[], invocation: Invocation): string {
+  const written = planned.filter(({ writtenAt }) => writtenAt !== undefined);
+  const revisions = [...new Set(written.map(({ writtenAt }) => Number(writtenAt)))];
+  revisions.sort((a, b) => a - b);
+  const [first, last] = [revisions[0], revisions.at(-1)];
+  if (first === undefined || last === undefined) return '';
+  let prefixes = new Set(written.map(({ key }) => commonPrefix([key]) || key));
+  if (prefixes.size > maxPrefixes)
+    prefixes = new Set([...prefixes].map((prefix) => prefix.slice(0, 1)));
+  const flags = [...prefixes].map((prefix) => `--prefix ${shellQuote(printableKey(prefix))}`);
+  if (written.some(({ verdict }) => verdict.action === 'create')) flags.push('--delete-created');
+  const args = [`${first - 1}..${last}`];
+  const command = commandLineWith(flags.join(' '), { ...invocation, args }, droppedFlags);
+  const caution =
+    revisions.length > last - first
+      ? ''
+      : 'Other clients also wrote in that period, so check each key in the preview.\n';
+  return `To revert this undo: ${command}\n${caution}`;
+}
