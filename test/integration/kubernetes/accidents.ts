@@ -87,7 +87,13 @@ const inStuck = [
   deployment(`${stuck}/operator`, 'operator'),
 ];
 const inPruned = pruned.map((namespace) => configMap(`${namespace}/settings`));
-const ofChart = [configMap(`${apps}/mongo`), object(rbac, 'ClusterRole', 'undo-mongo')];
+/** The list takes the deletion of a Job for routine, but it must come back with its release. */
+const job = object('batch/v1', 'Job', `${apps}/migrate`, {
+  spec: {
+    template: { spec: { restartPolicy: 'Never', containers: [{ name: 'job', image: 'job' }] } },
+  },
+});
+const ofChart = [configMap(`${apps}/mongo`), object(rbac, 'ClusterRole', 'undo-mongo'), job];
 /** Everything that the accidents damage, and that must be the same afterwards. */
 const watched = [
   [...pruned, stuck].map(namespaceOf),
@@ -214,6 +220,11 @@ async function setUp(plane: ControlPlane): Promise<string> {
   plane.file('chart/Chart.yaml', 'apiVersion: v2\nname: mongo\nversion: 1.0.0\n');
   for (const one of ofChart) plane.file(`chart/templates/${one.kind}.yaml`, JSON.stringify(one));
   await helm(plane, 'install', 'mongo', 'chart');
+  // The undo must work without reading Helm's release record.
+  const { gateway } = await plane.cluster.leader();
+  expect(await gateway.list(`/registry/secrets/${apps}/sh.helm.release.`)).toMatchObject([
+    { value: expect.stringMatching(/^k8s:enc:aescbc:/) },
+  ]);
   await areBound(plane);
   await api.apply(secret('leaked'));
   await api.delete(secret('leaked'));
@@ -257,7 +268,7 @@ async function causeAccidents(plane: ControlPlane): Promise<void> {
   await remove([definition('Gadget')], [definition('Gadget')]);
   await remove([node], [csiNode]);
   await helm(plane, 'uninstall', 'mongo');
-  await areGone([...pruned.map(namespaceOf), deployment(`${stuck}/operator`, '')]);
+  await areGone([...pruned.map(namespaceOf), deployment(`${stuck}/operator`, ''), ...ofChart]);
 }
 
 async function refusesDangerousRestores(flags: readonly string[]): Promise<void> {
