@@ -1,6 +1,6 @@
 import { compactionKey } from './holds-kubernetes.ts';
 import type { ObjectSummary } from './object-summary.ts';
-import { isRoutine, isShortLived, resources } from './resources.ts';
+import { resources } from './resources.ts';
 import { namespaceKey, type ObjectKey, parseObjectKey } from './storage-key.ts';
 
 /** What `e2d undo` knows about the habits of Kubernetes and Helm. */
@@ -12,6 +12,13 @@ export const undoRules = {
     'deployment.kubernetes.io/revision',
     'deployment.kubernetes.io/desired-replicas',
     'deployment.kubernetes.io/max-replicas',
+  ],
+  /** Kubernetes writes these all the time, even if nothing happens. */
+  routine: ['events', 'leases', 'masterleases', 'peerserverleases'],
+  /** Controllers delete these during normal operation. */
+  shortLived: [
+    ...['events', 'leases', 'pods', 'jobs', 'replicasets', 'controllerrevisions'],
+    ...['endpointslices', 'csistoragecapacities', resources.endpoints],
   ],
   /** These are renewed every 2 to 10 s, so they show how time passed between other writes. */
   heartbeats: ['leases', 'masterleases'],
@@ -32,6 +39,22 @@ export const undoRules = {
   boundClaim: 'pv.kubernetes.io/bind-completed',
   /** These are the first that an operator encrypts. */
   oftenEncrypted: ['secrets'],
+  /** Other objects cannot exist without these. */
+  prerequisites: [resources.definitions, resources.namespaces],
+  /**
+   * Policies come before the workloads that they restrict, and so does everything that pods mount. A
+   * claim comes before its volume, because a volume without its claim is released and may be deleted.
+   */
+  restoreOrder: [
+    ...[resources.definitions, 'namespaces', 'serviceaccounts'],
+    ...['resourcequotas', 'limitranges', 'networkpolicies', 'roles', 'rolebindings'],
+    ...['secrets', 'configmaps', resources.claims, resources.volumes],
+    ...[resources.services, resources.endpoints, 'endpointslices'],
+    // Custom resources come next, because they often own workloads.
+    '*',
+    ...['deployments', 'statefulsets', 'daemonsets', 'cronjobs', 'controllers'],
+    ...['replicasets', 'controllerrevisions', 'jobs', 'pods'],
+  ],
   helm: {
     manager: 'helm',
     /** Helm updates this Secret before it uninstalls a release, and deletes it afterwards. */
@@ -45,7 +68,21 @@ export const undoRules = {
 
 /** Tells whether Kubernetes writes a key all the time, even if nothing happens. */
 export function isRoutineKey(key: string, root: string): boolean {
-  return key === compactionKey || isRoutine(parseObjectKey(key, root)?.resource ?? '');
+  const resource = parseObjectKey(key, root)?.resource;
+  return key === compactionKey || undoRules.routine.some((one) => one === resource);
+}
+
+export function isShortLived(resource: string): boolean {
+  return undoRules.shortLived.some((one) => one === resource);
+}
+
+export function isPrerequisite(resource: string): boolean {
+  return undoRules.prerequisites.some((one) => one === resource);
+}
+
+export function restoreRank(resource: string): number {
+  const restoreOrder: readonly string[] = undoRules.restoreOrder;
+  return restoreOrder.indexOf(restoreOrder.includes(resource) ? resource : '*');
 }
 
 export function isHeartbeat(key: string, root: string): boolean {

@@ -9,8 +9,8 @@ import {
   isMarkedForDeletion,
   ownersOf,
 } from '../../adapters/kubernetes/object-summary.ts';
-import { isShortLived } from '../../adapters/kubernetes/resources.ts';
 import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
+import { isShortLived } from '../../adapters/kubernetes/undo-rules.ts';
 import { changesSince } from '../backup/key-history/changes-since.ts';
 import { latin1Of } from '../backup/key-history/key-selection.ts';
 import type { RestoreRequester } from '../backup/listing/backup-reader.ts';

@@ -1,6 +1,6 @@
 import { ownersOf } from '../../adapters/kubernetes/object-summary.ts';
-import { isPrerequisite, restoreRank } from '../../adapters/kubernetes/resources.ts';
 import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
+import { isPrerequisite, restoreRank } from '../../adapters/kubernetes/undo-rules.ts';
 import {
   addWarning,
   isWritten,
