@@ -4,6 +4,8 @@ export interface RawOption {
   readonly option: string;
   readonly origin: string;
   readonly text: string;
+  /** The command added this flag itself, so a suggested command does not need it. */
+  readonly isImplied?: boolean;
 }
 
 /** The limit of a config file, in characters. */

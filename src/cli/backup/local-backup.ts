@@ -45,7 +45,9 @@ export async function withLocalBackup(invocation: Invocation): Promise<Invocatio
     ['state-dir', stateDir] as const,
     ...credentials,
   ].flatMap(([option, text]) =>
-    text === undefined || isGiven(option) ? [] : { option, origin: `--${option}`, text },
+    text === undefined || isGiven(option)
+      ? []
+      : { option, origin: `--${option}`, text, isImplied: true },
   );
   return { ...invocation, flags: { ...flags, given: [...implied, ...flags.given] } };
 }

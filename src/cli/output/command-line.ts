@@ -11,7 +11,7 @@ export function commandLineWith(
   without: readonly string[] = [],
 ): string {
   const given = flags.given
-    .filter(({ option }) => !without.includes(option))
+    .filter(({ option, isImplied }) => !isImplied && !without.includes(option))
     .filter(({ option }) => !extraFlags.split(' ').includes(`--${option}`))
     .map(({ option, text }) => {
       const { kind, secret } = command.flags[option] ?? {};

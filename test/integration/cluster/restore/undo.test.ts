@@ -155,7 +155,7 @@ test('an undo takes back the removal of a lease, and the addition of one', async
   expect(await leases()).toEqual([lease, '0']);
 
   const [, wayBack = ''] = /^To revert this undo: e2d (.*)$/m.exec(err) ?? [];
-  expect(wayBack).not.toContain('--yes');
+  expect(wayBack).not.toMatch(/--yes|--etcd-endpoints/);
   expect(await callE2d(...wayBack.split(' '), '--yes')).toMatchObject({ exit: 0 });
   expect(await leases()).toEqual(['0', lease]);
 
