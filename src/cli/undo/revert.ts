@@ -89,7 +89,7 @@ export async function revert(
       return [...diffs, ...routine.render(listsAllKeys(invocation))];
     },
     summary: (count) => `Reverted ${countOf(count, 'key')}`,
-    epilogue: (keys) => describeWayBack(keys, invocation),
+    epilogue: (keys) => describeWayBack(keys, root, invocation),
   };
   return applyKeys(task, context);
 }

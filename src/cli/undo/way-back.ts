@@ -1,5 +1,6 @@
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import type { PlannedKey } from '../../cluster/restore-keys/key-plan.ts';
+import { mayBelongToKubernetes } from '../../cluster/restore-keys/key-verdict.ts';
 import { printableKey } from '../../cluster/restore-keys/selector.ts';
 import { commonPrefix } from '../../cluster/restore-keys/undo/classify-writes.ts';
 import type { Invocation } from '../command.ts';
@@ -16,9 +17,19 @@ const droppedFlags = [
   ...Object.keys(revertFlags),
 ];
 
-/** Gives the command that reverts an undo, because the list may fold its writes away as routine. */
-export function describeWayBack(planned: readonly PlannedKey[], invocation: Invocation): string {
+/**
+ * Gives the command that reverts an undo, because the list may fold its writes away as routine.
+ * There is none if the undo only created Kubernetes objects, which no undo deletes (S39).
+ */
+export function describeWayBack(
+  planned: readonly PlannedKey[],
+  root: string,
+  invocation: Invocation,
+): string {
   const written = planned.filter(({ writtenAt }) => writtenAt !== undefined);
+  const isNewObject = ({ key, stored, verdict }: PlannedKey) =>
+    verdict.action === 'create' && mayBelongToKubernetes(key, stored, root);
+  if (written.every(isNewObject)) return '';
   const revisions = [...new Set(written.map(({ writtenAt }) => Number(writtenAt)))];
   revisions.sort((a, b) => a - b);
   const [first, last] = [revisions[0], revisions.at(-1)];

@@ -136,7 +136,7 @@ export async function discardsChange(
 }
 
 /** S39: a deletion in etcd would skip the finalizers, and leak a volume or a load balancer. */
-function mayBelongToKubernetes(key: string, value: InspectedValue, root: string): boolean {
+export function mayBelongToKubernetes(key: string, value: InspectedValue, root: string): boolean {
   return isKubernetesValue(value) || isKubernetesKey(key, root);
 }
 
