@@ -57,7 +57,6 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/helm/full-volume.md: Update the release': byOutageTest,
   'docs/helm/recover.md: Use etcdctl': 'test/pods/chart-disasters.test.ts does the same',
   'docs/helm/upgrade.md: Resize and upgrade a Helm release': 'test/pods/helm-page.test.ts runs it',
-  'docs/helm/upgrade.md: Upgrade from e2d 0.3.0': 'needs a published chart and image',
   'docs/install.md: Debian and Ubuntu':
     'test/integration/packaging installs the package under its own systemd',
   'docs/install.md: Debian and Ubuntu, 2': 'test/integration/packaging starts the service',
