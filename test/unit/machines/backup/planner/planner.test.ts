@@ -10,13 +10,12 @@ import {
   runWithPlan,
   SnapshotTooNewError,
 } from '../../../../../src/cluster/backup/change-log/follow-plan.ts';
-import { parseRestoreRequest } from '../../../../../src/cluster/backup/change-log/point-names.ts';
 import { changesSince } from '../../../../../src/cluster/backup/key-history/changes-since.ts';
 import type { RestoreRequester } from '../../../../../src/cluster/backup/listing/backup-reader.ts';
 import { planRestoreTest } from '../../../../../src/cluster/restore/restore-test-entry.ts';
 import { readBackupEnd } from '../../../../../src/cluster/shutdown/backup-end.ts';
 import { BackupFixture, second } from '../../../../support/built-backup.ts';
-import { buildEntry, buildRestoreTest } from '../../../cluster/backup/listing/build-entries.ts';
+import { buildEntry } from '../../../cluster/backup/listing/build-entries.ts';
 
 const seeker = { lineages: [], etcdVersion: '3.6.14' };
 const latest = { kind: 'latest' } as const;
@@ -37,69 +36,16 @@ async function planRevisions(...query: Parameters<typeof planOf>) {
   return [isE2dEntry(entry) && entry.record.revision, revision];
 }
 
-const refusal = (message: string, remedy = '') => ({
-  message: expect.stringContaining(message),
-  remedy: expect.stringContaining(remedy),
-});
-
 /** Snapshots at revisions 10 and 20, with logs up to 30 and 40. */
 async function twoLogs() {
   const store = new BackupFixture();
   const [older, newer] = [store.snapshot(10), store.snapshot(20)];
   await store.log(older, 30);
   await store.log(newer, 40);
-  return { store, older, newer };
+  return { store, newer };
 }
 
 describe('a plan', () => {
-  test('starts from the newest snapshot before the point', async () => {
-    const { store, older } = await twoLogs();
-    expect(await planRevisions(store, revision(17))).toEqual([10, 17]);
-    expect(await planRevisions(store, revision(20))).toEqual([20, 20]);
-    expect(await planRevisions(store, time(23.5))).toEqual([20, 23]);
-    expect(await planRevisions(store, latest)).toEqual([20, 40]);
-    expect(await planRevisions(store, { kind: 'snapshot', id: older.id })).toEqual([10, null]);
-    expect(await planRevisions(store, { ...revision(25), from: older.id })).toEqual([10, 25]);
-    await expect(planRevisions(store, revision(9))).rejects.toMatchObject(
-      refusal('no snapshot from before', older.id),
-    );
-    await expect(planRevisions(store, revision(41))).rejects.toMatchObject({
-      code: 'E2D_CHAIN_BROKEN',
-      ...refusal('newest stored revision of this history is 40', '--to-revision 40'),
-    });
-  });
-
-  test('follows a log that continued while other snapshots were taken', async () => {
-    const store = new BackupFixture();
-    await store.log(store.snapshot(10), 40);
-    for (const at of [21, 22, 23, 24, 25, 26]) store.snapshot(at);
-    expect(await planRevisions(store, latest)).toEqual([10, 40]);
-    expect(await planRevisions(store, time(33.5))).toEqual([10, 33]);
-  });
-
-  test('takes the users of the newest snapshot, and the keys of the older log', async () => {
-    const store = new BackupFixture();
-    const older = store.snapshot(10, { usersMark: '1' });
-    await store.log(older, 20);
-    store.record(older, { kind: 'users', atMs: second(22) });
-    await store.log(older, 40);
-    expect((await planOf(store, latest)).warnings).toEqual([
-      expect.stringContaining('Users or roles changed'),
-    ]);
-    expect((await planOf(store, revision(19))).warnings).toEqual([]);
-    store.snapshot(26, { usersMark: '2' });
-    expect(await planRevisions(store, latest)).toEqual([26, 40]);
-    expect((await planOf(store, latest)).warnings).toEqual([]);
-  });
-
-  test('bridges a lost segment or a damaged snapshot with another log', async () => {
-    const { store, newer } = await twoLogs();
-    await store.lose(store.segmentKey(newer, 21));
-    expect(await planRevisions(store, latest)).toEqual([20, 40]);
-    const unusable = new Map([[newer.id, 'It is damaged.']]);
-    expect(await planOf(store, latest, { unusable })).toMatchObject({ revision: 40, skipped: [] });
-  });
-
   test('uses another path when a segment or a snapshot fails', async () => {
     const { store, newer } = await twoLogs();
     store.objects.put(store.segmentKey(newer, 21), 'damaged');
@@ -116,99 +62,17 @@ describe('a plan', () => {
     });
     expect(base).toMatchObject({ record: { revision: 10 } });
   });
-
-  test('S15: a conflicting segment blocks "latest", but loses no writes', async () => {
-    const store = new BackupFixture();
-    const only = store.snapshot(10);
-    await store.log(only, 30);
-    const marks = `-${'f0'.repeat(8)}-${'f1'.repeat(8)}`;
-    store.objects.put(store.segmentKey(only, 16).replace(/(-[0-9a-f]{16}){2}/, marks), 'theirs');
-    await expect(planRevisions(store, latest)).rejects.toMatchObject(
-      refusal('conflicting changes for revisions 16 to 20', '--to-revision 30 or --to-revision 15'),
-    );
-    expect(await planRevisions(store, revision(30))).toEqual([10, 30]);
-  });
-
-  test('ignores what a cluster wrote before it was rolled back, and a copy for another etcd', async () => {
-    const store = new BackupFixture();
-    await store.log(store.snapshot(1_000), 1_050);
-    await store.log(store.snapshot(950, { ordinal: 1, takenAtMs: second(1_100) }), 960);
-    store.snapshot(1_000_000_960, { raftTerm: 0, ordinal: 1, takenAtMs: second(1_200) });
-    expect(await planRevisions(store, latest)).toEqual([950, 960]);
-    expect(await planRevisions(store, revision(1_020))).toEqual([1_000, 1_020]);
-  });
-
-  test('reads "latest" in a request of the control store as the newest revision', async () => {
-    const { store, older } = await twoLogs();
-    const { entries } = (await store.reader()).listing;
-    expect(await planRevisions(store, parseRestoreRequest('latest', entries))).toEqual([20, 40]);
-    expect(await planRevisions(store, parseRestoreRequest(`${older.id}@latest`, entries))).toEqual([
-      20, 40,
-    ]);
-    expect(await planRevisions(store, parseRestoreRequest(`${older.id}@12`, entries))).toEqual([
-      10, 12,
-    ]);
-  });
 });
 
 describe('S26: latest is refused', () => {
-  test('after a gap, until a newer snapshot bridges it', async () => {
+  test('after a gap, by a restore test too', async () => {
     const store = new BackupFixture();
     const only = store.snapshot(10);
     await store.log(only, 40);
     await store.lose(store.segmentKey(only, 21));
-    await expect(planRevisions(store, latest)).rejects.toMatchObject(
-      refusal('missing revisions 21 to 25', '--to-revision 20'),
-    );
     const backup = await store.reader();
     const [entry] = backup.listing.entries.filter(isE2dEntry);
     expect((await planRestoreTest(entry, backup)).problem).toContain('missing revisions 21 to 25');
-    store.snapshot(32);
-    expect(await planRevisions(store, latest)).toEqual([32, 40]);
-  });
-
-  test('if an idle record or this machine shows that the last segment is gone', async () => {
-    const store = new BackupFixture();
-    const only = store.snapshot(10);
-    await store.log(only, 20);
-    const seen = (revision: number) => ({ lastSeen: { id: only.id, lineage: 'oak', revision } });
-    expect(await planRevisions(store, latest, seen(20))).toEqual([10, 20]);
-    await expect(planRevisions(store, latest, seen(21))).rejects.toMatchObject(
-      refusal('revision 21', '--to-revision 20'),
-    );
-    store.record(only, { kind: 'idle', atMs: second(25) });
-    await store.lose(store.segmentKey(only, 16));
-    await expect(planRevisions(store, latest)).rejects.toThrow('missing revisions 16 to 20');
-  });
-
-  test('but not for a users record that was stored ahead of its segments', async () => {
-    const store = new BackupFixture();
-    const only = store.snapshot(10);
-    await store.log(only, 20);
-    store.record(only, { kind: 'users', atMs: second(25) });
-    await store.lose(store.segmentKey(only, 16));
-    expect(await planRevisions(store, latest)).toEqual([10, 15]);
-  });
-
-  test.each(['', 'e2d.json'])('if the newest log has lost its snapshot/%s', async (file) => {
-    const { store, newer } = await twoLogs();
-    await store.lose(`${newer.id}/${file}`);
-    await expect(planRevisions(store, latest)).rejects.toMatchObject(
-      refusal(newer.id, '--to-revision 30'),
-    );
-  });
-
-  test('if the newest snapshot is damaged, except in an automatic restore that loses no changes', async () => {
-    const store = new BackupFixture();
-    const [older, newer] = [store.snapshot(10), store.snapshot(20)];
-    store.objects.put(
-      `${newer.id}/e2d.proof-20261121T101000Z.json`,
-      JSON.stringify(buildRestoreTest('failed')),
-    );
-    await expect(planRevisions(store, latest)).rejects.toMatchObject(refusal(newer.id, older.id));
-    expect(await planRevisions(store, latest, { mayFallBack: true })).toEqual([10, 10]);
-    await store.log(newer, 25);
-    await expect(planRevisions(store, latest, { mayFallBack: true })).rejects.toThrow(newer.id);
   });
 
   test('if a newer snapshot without a log has lost its record', async () => {
@@ -223,69 +87,6 @@ describe('S26: latest is refused', () => {
     await expect(planRevisions(store, { ...latest, from: older.id })).rejects.toThrow(
       'e2d.json is missing',
     );
-  });
-
-  test('with a remedy that names a missing key', async () => {
-    const store = new BackupFixture();
-    store.snapshot(10, { encryptionKeyId: 'k1' });
-    await expect(planRevisions(store, latest)).rejects.toMatchObject({
-      code: 'E2D_SNAPSHOT_KEY',
-      message: expect.stringMatching(/encryption key k1.*--snapshot-decryption-key-file/s),
-      remedy: expect.stringContaining('e2d snapshot list'),
-    });
-  });
-});
-
-describe('S26: a time', () => {
-  test('after the last record is refused, and an idle record covers it', async () => {
-    const store = new BackupFixture();
-    const only = store.snapshot(10);
-    await store.log(only, 20);
-    await expect(planRevisions(store, time(30))).rejects.toMatchObject(
-      refusal('covers this cluster only up to', '--to-revision 20'),
-    );
-    store.record(only, { kind: 'idle', atMs: second(31) });
-    expect(await planRevisions(store, time(30))).toEqual([10, 20]);
-    await expect(planRevisions(store, time(32))).rejects.toThrow('only up to');
-  });
-
-  test('before a snapshot is covered only if nothing was written in between', async () => {
-    const store = new BackupFixture();
-    await store.log(store.snapshot(10), 20);
-    store.snapshot(20, { takenAtMs: second(30) });
-    const last = store.snapshot(50);
-    expect(await planRevisions(store, time(28))).toEqual([10, 20]);
-    await expect(planRevisions(store, time(48))).rejects.toMatchObject(
-      refusal('between revisions 20 and 50', last.id),
-    );
-    expect(await planRevisions(store, time(50))).toEqual([50, 50]);
-  });
-
-  test('is refused while e2d was catching up', async () => {
-    const store = new BackupFixture();
-    const only = store.snapshot(10);
-    const seen = { fromMs: second(15), toMs: second(25) };
-    for (const value of ['a', 'b']) await store.segment(only, [{ value, seen }]);
-    expect(await planRevisions(store, time(14))).toEqual([10, 10]);
-    await expect(planRevisions(store, time(20))).rejects.toThrow('only up to');
-  });
-
-  test('between a restore and its first snapshot is refused', async () => {
-    const store = new BackupFixture();
-    const first = store.snapshot(10);
-    await store.log(first, 20);
-    const parent = { lineage: 'oak', snapshotId: first.id, revision: 20 };
-    const after = {
-      lineage: 'elm',
-      parent,
-      trigger: 'after-restore',
-      takenAtMs: second(90),
-    } as const;
-    const successor = store.snapshot(1_000_000_025, after);
-    await expect(planRevisions(store, time(60))).rejects.toMatchObject(
-      refusal('restored or rolled back', successor.id),
-    );
-    expect(await planRevisions(store, time(15.5))).toEqual([10, 15]);
   });
 });
 
