@@ -23,7 +23,7 @@ export const operationGuards: readonly Guard[] = [
     rule: 'S26',
     guard: 'a restore of the latest data does not skip a newer snapshot whose record is missing',
     prevents: 'Older data is returned as the latest, without a warning.',
-    file: 'machines/backup/planner/latest.ts',
+    file: 'machines/backup/planner/latest-listing.ts',
     find: '[...unread, ...withoutRecord(first, all)]',
     without: 'unread',
     caughtBy: {

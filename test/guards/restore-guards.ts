@@ -103,7 +103,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S1',
     guard: 'a restore that was only installed does not end the history that it came from',
     prevents: 'An automatic restore omits the changes after an abandoned restore.',
-    file: 'machines/backup/planner/latest.ts',
+    file: 'machines/backup/planner/latest-listing.ts',
     find: 'lastSeen?.isChosen && lastSeen.revision !== undefined',
     without: 'lastSeen && lastSeen.revision !== undefined',
     caughtBy: {

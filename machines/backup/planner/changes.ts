@@ -1,6 +1,6 @@
 import { largest } from '../../plain-data.ts';
 import type { History } from '../graph/histories.ts';
-import { orphanLogs } from './latest.ts';
+import { orphanLogs } from './latest-listing.ts';
 import { compactedIn, newestIn, rangesAfter } from './runs.ts';
 import type { ChangeRange, Requester, StoreContents } from './types.ts';
 import { viewOf } from './view.ts';

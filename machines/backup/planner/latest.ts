@@ -1,87 +1,27 @@
 import { largest } from '../../plain-data.ts';
-import { endOfHistory, pointArgument } from '../../suggested-command.ts';
-import { type Candidates, candidatesFor, type SkippedSnapshot } from '../candidates.ts';
-import { lineageOfNodes } from '../graph/copies.ts';
-import { lastActiveMs, lastSnapshots } from '../graph/external-lineages.ts';
-import { hasLineage, latestHistoryOf } from '../graph/graph.ts';
-import { eventBetween, type History, historiesOfLineage, historyOf } from '../graph/histories.ts';
-import { lastLineages } from '../graph/lineages.ts';
-import { describeOwner } from '../graph/owners.ts';
-import { hasSnapshot, lastRevisionOf } from '../graph/timeline.ts';
-import { branchRevision } from '../point-in-time.ts';
+import { hasLineage } from '../graph/graph.ts';
+import { historyOf } from '../graph/histories.ts';
+import { hasSnapshot } from '../graph/timeline.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
-import { parseSnapshotId, utcSeconds } from '../snapshot-id.ts';
 import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
-import { mayBeNewer } from '../stored-lineage.ts';
 import { type Branch, branchesOf } from './branches.ts';
 import { unlessDisputed } from './disputed.ts';
 import { type Answer, chooseBranch } from './forks.ts';
-import {
-  ambiguous,
-  gapBefore,
-  refusal,
-  refusePoint,
-  revisions,
-  unusableReason,
-} from './refusals.ts';
+import * as listing from './latest-listing.ts';
+import * as messages from './latest-messages.ts';
 import { compactedIn, newestIn } from './runs.ts';
-import type { Outcome, Refusal, Requester, RestorePlan, StoreContents, Unread } from './types.ts';
+import type { Outcome, Refusal, Requester, RestorePlan, StoreContents } from './types.ts';
 import { refuseDiverged, refuseDoubtful, undoubted } from './unverified-end.ts';
-import {
-  haveSameUsers,
-  lowestId,
-  minLogs,
-  planFor,
-  type View,
-  viewOf,
-  whyUnusable,
-  windowSizes,
-  withProvedJoins,
-} from './view.ts';
+import { haveSameUsers, planFor, type View, viewOf, withProvedJoins } from './view.ts';
 
-type Snapshots = Pick<StoreContents, 'entries' | 'unknown'>;
-
-/** Ranks the snapshots from which the requester's cluster could be restored. */
-export function candidatesOf({ entries, unknown }: Snapshots, requester: Requester): Candidates {
-  const { lineages, lastSeen } = requester;
-  const inStore = (lineage: string) => hasLineage(entries, lineage);
-  const listed = { ...requester, entries, unknown };
-  const own = lineages[0] ?? lastSeen?.lineage ?? null;
-  if (own !== null && !inStore(own) && lastSeen?.isChosen && lastSeen.lineage === own) {
-    const restoredFrom = entries.filter(isE2dEntry).find(({ id }) => id === lastSeen.id);
-    if (restoredFrom !== undefined) return candidatesFor({ ...listed, lineage: own, restoredFrom });
-  }
-  // A lineage that was lost before its first snapshot falls back to its parent's.
-  const remembered = lineages.find(inStore) ?? lineages[0];
-  const seen = lastSeen !== undefined && inStore(lastSeen.lineage) ? lastSeen.lineage : null;
-  const lineage = remembered ?? seen ?? lineageOfNodes(entries, requester.nodes);
-  return candidatesFor({ ...listed, lineage, unlistedLineage: own === lineage ? null : own });
-}
-
-/** Plans the newest stored revision of the requester's cluster. */
+/**
+ * Plans the newest stored revision of the requester's cluster. That is the end of the history of
+ * its newest usable snapshot, unless the plan would skip a newer snapshot or the backup is disputed.
+ */
 export function planLatest(all: StoreContents, requester: Requester): Outcome {
-  const contents = withoutOtherLineages(all, requester);
-  const found = candidatesOf(contents, requester);
-  if (found.ambiguous !== null) return askForLineage(found.ambiguous, contents);
-  const failed = (entry: SnapshotEntry) => requester.unusable?.has(entry.id) === true;
-  const firstIndex = found.candidates.findIndex((entry) => !failed(entry));
-  const first = found.candidates[firstIndex];
-  const newer: readonly SkippedSnapshot[] = [
-    ...found.obstructed,
-    ...found.candidates
-      .slice(0, first === undefined ? undefined : firstIndex)
-      .map(({ id }) => ({ id, sentence: requester.unusable?.get(id) ?? '' })),
-  ];
-  if (first === undefined) {
-    const entry = all.entries.find(({ id }) => id === newer[0]?.id);
-    return noUsableSnapshot(newer[0] ?? found.passedOver[0], entry, requester);
-  }
-  const blockingSnapshots = found.inDoubt.map(({ id, problem }) => ({ id, sentence: problem }));
-  const latest = planSkipping(
-    { first, newer, doubts: [...blockingSnapshots, ...withoutRecord(first, all)] },
-    contents,
-    requester,
-  );
+  const start = listing.startOfCluster(all, requester);
+  if ('kind' in start) return start;
+  const latest = unlessSkipping(planEnd(start), start);
   // An operator has already chosen, and the restored cluster has no snapshot of its own yet.
   const { lastSeen } = requester;
   if (lastSeen?.isChosen && !hasLineage(all.entries, lastSeen.lineage)) return latest;
@@ -94,218 +34,73 @@ export function planEndOfHistory(
   all: StoreContents,
   requester: Requester,
 ): Outcome {
-  const { snapshots, lineage, heir } = historyOf(from, all.entries);
-  const first = snapshots.find((entry) => whyUnusable(entry, requester) === null);
-  const newer = snapshots
-    .slice(0, first && snapshots.indexOf(first))
-    .map((entry) => ({ id: entry.id, sentence: whyUnusable(entry, requester) ?? '' }));
-  if (first === undefined) return noUsableSnapshot(newer[0], snapshots[0], requester);
-  const entries = all.entries.filter(
-    (entry) => isE2dEntry(entry) && entry.record.lineage === lineage,
-  );
-  const unread = all.unknown
-    .filter((snapshot) => snapshot.lineage === lineage && mayBeNewer(snapshot, first))
-    .map(({ id, problem }) => ({ id, sentence: problem }));
-  const blockingSnapshots = heir === undefined ? [...unread, ...withoutRecord(first, all)] : [];
-  const isLeft = heir !== undefined || !lastLineages(all.entries).includes(lineage);
-  const plan = planSkipping(
-    { first, newer, doubts: blockingSnapshots, from, isLeft },
-    { ...all, entries },
-    requester,
-  );
-  if (plan.kind !== 'plan' || heir === undefined) return plan;
-  const later = pointArgument(endOfHistory(heir.id));
-  const warning = `${describeEnd(lineage, heir)} after this point. Its later writes are in ${later}.`;
-  return { ...plan, warnings: [...plan.warnings, warning] };
-}
-
-function describeEnd(lineage: string, heir: E2dEntry): string {
-  if (heir.record.contradiction?.isRevert === false) return 'The cluster contradicted the backup';
-  return eventBetween(lineage, heir) === 'gap'
-    ? 'The backup has a gap'
-    : 'The cluster was rolled back';
-}
-
-/**
- * Finds the snapshots that may be newer than `first`, but have lost their record. They are listed
- * as snapshots of etcd-manager, and only their IDs show that e2d took them.
- */
-function withoutRecord(first: SnapshotEntry, { entries }: Snapshots): readonly SkippedSnapshot[] {
-  if (!isE2dEntry(first)) return [];
-  return entries
-    .filter((entry) => entry.kind === 'etcd-manager' && parseSnapshotId(entry.id) !== null)
-    .filter(({ id }) => mayBeNewer({ id, isOwn: true }, first))
-    .map(({ id }) => ({
-      id,
-      sentence: `Its e2d.json is missing, but it can still be restored by its ID.`,
-    }));
-}
-
-interface SnapshotSelection extends Pick<EndOptions, 'from' | 'isLeft'> {
-  /** The newest usable snapshot. */
-  readonly first: SnapshotEntry;
-  readonly newer: readonly SkippedSnapshot[];
-  /** The newer snapshots that may be intact, and that only an operator may skip (S1). */
-  readonly doubts: readonly SkippedSnapshot[];
-}
-
-function planSkipping(
-  { first, newer, doubts, ...named }: SnapshotSelection,
-  contents: StoreContents,
-  requester: Requester,
-): Outcome {
-  const entryOf = ({ id }: SkippedSnapshot) => contents.entries.find((listed) => listed.id === id);
-  const blockedBy = (blocker: SkippedSnapshot, nearest: Refusal['nearest']) =>
-    refusePoint(
-      entryOf(blocker)?.kind === 'e2d' ? unusableReason(entryOf(blocker), requester) : 'damaged',
-      {
-        point: 'the latest revision',
-        why: `the newer snapshot ${blocker.id} cannot be used, and an older one may lack its keys, users or roles. ${blocker.sentence}`,
-      },
-      nearest,
-    );
-  const unusable = newer.flatMap((snapshot) => entryOf(snapshot) ?? []).filter(isE2dEntry);
-  const plan = isE2dEntry(first)
-    ? planEndOf(first, contents, { ...named, requester, unusable })
-    : snapshotOnlyPlan(first);
-  if (plan.kind === 'unread') return plan;
-  if (plan.kind === 'refusal' && ['forked', 'unverified'].includes(plan.reason)) return plan;
-  if (plan.kind === 'refusal')
-    return { ...plan, ...(newer[0] && blockedBy(newer[0], plan.nearest)) };
-  const skipped = newer.filter((snapshot) => !isContainedIn(plan, entryOf(snapshot), contents));
-  const blocker = doubts[0] ?? (requester.mayFallBack ? undefined : skipped[0]);
-  const { entry, revision } = plan;
-  if (blocker !== undefined) {
-    return blockedBy(blocker, isE2dEntry(entry) && revision !== null ? [{ entry, revision }] : []);
-  }
-  const notes = newer.map(({ id, sentence }) => `Skipped snapshot ${id}: ${sentence}`);
-  return { ...plan, skipped, warnings: [...notes, ...plan.warnings] };
+  const history = historyOf(from, all.entries);
+  const start = listing.startOfHistory(history, all, requester);
+  if ('kind' in start) return start;
+  const plan = unlessSkipping(planEnd(start, from), start);
+  return history.heir ? warn(plan, messages.continuesIn(history.heir, history.lineage)) : plan;
 }
 
 export function snapshotOnlyPlan(entry: SnapshotEntry): RestorePlan {
-  return {
-    kind: 'plan',
-    entry,
-    ranges: [],
-    revision: null,
-    isPinned: false,
-    skipped: [],
-    warnings: [],
-  };
+  const withoutChanges = { ranges: [], revision: null, isPinned: false };
+  return { kind: 'plan', entry, ...withoutChanges, skipped: [], warnings: [] };
 }
 
-function withoutOtherLineages(contents: StoreContents, requester: Requester): StoreContents {
-  const [lineage] = requester.lineages;
-  if (lineage === undefined || !requester.isLineageCertain) return contents;
-  const own = new Set(
-    historiesOfLineage(contents.entries, lineage).map((history) => history.lineage),
-  );
-  const entries = contents.entries.filter(
-    (entry) => !isE2dEntry(entry) || own.has(entry.record.lineage),
-  );
-  return { ...contents, entries };
-}
-
-function noUsableSnapshot(
-  newest: SkippedSnapshot | undefined,
-  entry: SnapshotEntry | undefined,
-  requester: Requester,
-): Refusal {
-  if (newest === undefined) return refusal('noSnapshot', 'The backup store holds no snapshot.');
-  return refusal(
-    entry === undefined ? 'noSnapshot' : unusableReason(entry, requester),
-    `No snapshot in the backup store can be restored. Snapshot ${newest.id}: ${newest.sentence}`,
-  );
-}
-
-/** Tells whether replaying the plan's changes passes through an unusable snapshot's state. */
-function isContainedIn(
-  { entry, revision }: RestorePlan,
-  other: SnapshotEntry | undefined,
-  { entries }: Snapshots,
-): boolean {
-  if (other?.kind !== 'e2d' || entry.kind !== 'e2d' || revision === null) return false;
-  const isInHistory = historyOf(entry, entries).snapshots.includes(other);
-  return isInHistory && other.record.revision < revision && haveSameUsers(entry, other);
-}
-
-interface EndOptions {
-  readonly requester: Requester;
-  /** The newer snapshots that cannot be restored. Their change logs still count as stored. */
-  readonly unusable: readonly E2dEntry[];
-  /** The snapshot that the request names. */
-  readonly from?: E2dEntry;
-  /** True if the cluster has continued in another history. */
-  readonly isLeft?: boolean;
-}
-
-/** Plans the newest stored revision of the history whose last usable snapshot is `newest`. */
-function planEndOf(newest: E2dEntry, contents: StoreContents, options: EndOptions): Outcome {
-  const { unusable } = options;
-  const fullHistory = historyOf(newest, contents.entries);
-  const later = unusable.filter((entry) => !fullHistory.snapshots.includes(entry));
-  const unlisted = later.filter(({ id }) => !contents.logs.has(id));
-  if (unlisted.length > 0) return { kind: 'unread', logsOf: unlisted };
-  const end = abandonedAt(newest, contents, options) ?? Infinity;
-  const snapshots = fullHistory.snapshots.filter(({ record }) => record.revision <= end);
-  const history = { lineage: fullHistory.lineage, snapshots };
-  const { lineage } = history;
-  for (const size of windowSizes(snapshots.length)) {
-    const isLast = size >= snapshots.length;
-    const logsFrom = isLast ? '' : lowestId(snapshots.slice(0, size));
-    const listedFrom = contents.listedFrom.get(lineage);
-    if (listedFrom === undefined || listedFrom > logsFrom)
-      return { kind: 'unread', lineage, logsFrom };
-    // After a wrong clock, the listing also has older logs, which say nothing about the last one.
-    const recent = snapshots.slice(0, size).flatMap(({ id }) => contents.logs.get(id) ?? []);
-    if (!isLast && recent.filter((log) => newestIn(log) > 0).length < minLogs) continue;
-    const outcome = planEnds({ history, contents }, { ...options, newest, end, later, isLast });
-    if (outcome !== null) return outcome;
-  }
-  throw new Error('The last window always includes every snapshot.');
-}
-
-interface EndSearch extends EndOptions {
-  readonly newest: E2dEntry;
-  /** The revision after which a restore discarded the history, or `Infinity`. */
-  readonly end: number;
-  /** The unusable snapshots of later histories. */
-  readonly later: readonly E2dEntry[];
-  /** True if all logs are listed. Until then, a search returns null instead of reporting a gap. */
-  readonly isLast: boolean;
-}
-
-function planEnds(stored: Branch, search: EndSearch): Outcome | null {
-  const { history } = stored;
-  const contents = search.isLeft ? undoubted(history, stored.contents) : stored.contents;
+/** Plans the end of each branch of the history, and chooses among them if it has forked. */
+function planEnd(start: listing.Start, from?: E2dEntry): Outcome {
+  if (!isE2dEntry(start.first)) return snapshotOnlyPlan(start.first);
+  const search = listing.searchFrom(start.first, start);
+  if ('kind' in search) return search;
+  const { history } = search;
+  const contents = search.isLeft ? undoubted(history, search.contents) : search.contents;
   const branches = branchesOf({ history, contents }, search.requester);
   if ('kind' in branches) return branches;
-  const { logs } = viewOf(history, contents, search.requester);
-  const isWhole = logs.every((log) => log === stored.contents.logs.get(log.start.snapshotId));
-  const listedUpTo = largest(
-    history.snapshots.flatMap(({ id }) => stored.contents.logs.get(id) ?? []).map(newestIn),
-    largest(history.snapshots.map(({ record }) => record.revision)),
-  );
-  // What this machine saw last may be among the changes that are left out.
-  const isExplained =
-    (branches.length > 1 || !isWhole) && (search.requester.lastSeen?.revision ?? 0) <= listedUpTo;
-  const requester = { ...search.requester, ...(isExplained && { lastSeen: undefined }) };
+  const requester = listing.withoutExplainedLastSeen(search, contents, branches);
   const answers: Answer[] = [];
   for (const branch of branches) {
     const outcome = planEndOfBranch(branch, { ...search, requester });
-    if (outcome === null || outcome.kind === 'unread') return outcome;
-    if (branches.length === 1) return withDoubtWarning(outcome, stored, search);
+    if (outcome.kind === 'unread') return outcome;
+    if (branches.length === 1) return withDoubtWarning(outcome, search);
     answers.push({ branch, outcome });
   }
-  const meant = meantEnds(answers, search);
-  return chooseBranch(answers, { point: 'the latest revision', requester, meant });
+  const meant = meantEnds(answers, from, search.end);
+  return chooseBranch(answers, { point: messages.latest, requester, meant });
+}
+
+/** S26: restores exactly the newest revision that is known of a branch, or refuses. */
+function planEndOfBranch(branch: Branch, search: listing.Search): Outcome {
+  const { history, contents } = branch;
+  const { requester, end } = search;
+  const view = viewOf(history, contents, requester);
+  const [previous] = history.snapshots;
+  if (previous === undefined) throw new Error('A branch always has a snapshot.');
+  const newest = hasSnapshot(history, search.first) ? search.first : previous;
+  const revision = Math.min(end, listing.newestStored(newest, view, contents, requester));
+  const plan = planFor({ revision, previous, preferred: undefined, isPinned: false }, view);
+  const proved = (outcome: RestorePlan | Refusal) =>
+    withProvedJoins({ ...outcome, revision }, view, contents);
+  if (plan === null) {
+    const orphan = listing.orphanLogs(history, contents).find((log) => newestIn(log) === revision);
+    return search.olderLogs ?? proved(messages.unreachable(revision, view, orphan));
+  }
+  // The end needs no confirmation if the cluster has left this history, or if an earlier restore
+  // has already accepted this exact revision.
+  const isSettled = search.isLeft || revision === end;
+  return proved(
+    refuseConflict(plan, view) ??
+      refuseLaterChanges(plan, search.later, contents) ??
+      (isSettled
+        ? null
+        : (refuseDoubtful(plan, branch, requester) ?? refuseDiverged(plan, branch))) ??
+      withGapWarning(plan, view),
+  );
 }
 
 /**
  * S35: returns the branches that `latest` can mean. A named snapshot, an earlier restore or a
  * higher ordinal can select a branch, but a timestamp never does.
  */
-function meantEnds(answers: readonly Answer[], { from, end }: EndSearch): readonly Answer[] {
+function meantEnds(answers: readonly Answer[], from: E2dEntry | undefined, end: number) {
   const ordinalOf = ({ branch }: Answer) => branch.history.snapshots[0]?.record.ordinal ?? 0;
   const selected = answers.filter(({ branch, outcome }) =>
     from ? hasSnapshot(branch.history, from) : outcome.revision === end,
@@ -314,135 +109,47 @@ function meantEnds(answers: readonly Answer[], { from, end }: EndSearch): readon
   return open.filter((answer) => ordinalOf(answer) === largest(open.map(ordinalOf)));
 }
 
-function planEndOfBranch(branch: Branch, search: EndSearch): Outcome | null {
-  const { history, contents } = branch;
-  const { requester, end, later, isLast, isLeft } = search;
-  const view = viewOf(history, contents, requester);
-  const [previous] = history.snapshots;
-  if (previous === undefined) throw new Error('A branch always has a snapshot.');
-  const newest = hasSnapshot(history, search.newest) ? search.newest : previous;
-  const revision = Math.min(end, newestStored(newest, view, contents, requester));
-  const plan = planFor({ revision, previous, preferred: undefined, isPinned: false }, view);
-  if (plan === null && !isLast) return null;
-  const proved = (outcome: RestorePlan | Refusal) =>
-    withProvedJoins({ ...outcome, revision }, view, contents);
-  if (plan === null) return proved(refuseUnreachable(revision, view, contents));
-  // The end needs no confirmation if the cluster has left this history, or if an earlier restore
-  // has already accepted this exact revision.
-  const isSettled = isLeft || revision === end;
-  return proved(
-    conflictIn(plan, view) ??
-      refuseLaterChanges(plan, later, contents) ??
-      (isSettled
-        ? null
-        : (refuseDoubtful(plan, branch, requester) ?? refuseDiverged(plan, branch))) ??
-      withGapWarning(plan, view),
-  );
+/**
+ * S1: only an operator may skip a newer snapshot that may be intact. A damaged one is skipped if the
+ * plan passes through its state, or if the requester may fall back (S4).
+ */
+function unlessSkipping(plan: Outcome, start: listing.Start): Outcome {
+  const { newer, doubts, contents, requester } = start;
+  if (plan.kind === 'unread') return plan;
+  if (plan.kind === 'refusal' && ['forked', 'unverified'].includes(plan.reason)) return plan;
+  if (plan.kind === 'refusal')
+    return { ...plan, ...(newer[0] && messages.blockedBy(newer[0], start, plan.nearest)) };
+  const skipped = newer.filter(({ id }) => !passesThrough(plan, id, contents));
+  const blocker = doubts[0] ?? (requester.mayFallBack ? undefined : skipped[0]);
+  const { entry, revision } = plan;
+  const nearest = isE2dEntry(entry) && revision !== null ? [{ entry, revision }] : [];
+  if (blocker !== undefined) return messages.blockedBy(blocker, start, nearest);
+  return { ...plan, skipped, warnings: [...newer.map(messages.skipped), ...plan.warnings] };
 }
 
-function withDoubtWarning(outcome: Outcome, stored: Branch, search: EndSearch): Outcome {
-  if (outcome.kind !== 'plan' || !search.isLeft) return outcome;
-  const { logs } = viewOf(stored.history, stored.contents, search.requester);
-  const [first, last] = [
-    (outcome.revision ?? 0) + 1,
-    Math.min(search.end, largest(logs.map(newestIn))),
-  ];
-  if (last < first) return outcome;
-  const warning = `This point leaves out the unverified ${revisions(first, last)}, which may belong to another history.`;
-  return { ...outcome, warnings: [...outcome.warnings, warning] };
-}
-
-function refuseUnreachable(revision: number, view: View, contents: StoreContents): Refusal {
-  const target = `the latest revision (${revision})`;
-  const gap = gapBefore(revision, target, view);
-  const orphan = orphanLogs(view.history, contents).find((log) => newestIn(log) === revision);
-  if (orphan === undefined) return gap;
-  const cause = `its changes follow snapshot ${orphan.start.snapshotId}, whose e2d.json is missing or unreadable`;
-  return refusePoint('gap', { point: target, why: `${cause}.` }, gap.nearest);
-}
-
-/** Returns the revision after which a restore discarded this history; null if none did. */
-function abandonedAt(
-  newest: E2dEntry,
-  { entries }: Snapshots,
-  { requester: { lastSeen }, unusable }: EndOptions,
-): number | null {
-  // S1: a restore that is not marked as chosen may have been abandoned after its installation.
-  const restored =
-    lastSeen?.isChosen && lastSeen.revision !== undefined
-      ? { ...lastSeen, revision: lastSeen.revision }
-      : null;
-  const { lineage, revision } = newest.record;
-  const source = historyOf(newest, entries).snapshots.find(({ id }) => id === restored?.id);
-  const ends = [
-    branchRevision(source ?? newest, { entries, restored }),
-    branchRevision(newest, { entries, restored }),
-    ...unusable.map(({ record: { parent } }) =>
-      parent?.lineage === lineage ? parent.revision : null,
-    ),
-  ];
-  return ends.find((end) => end !== null && end >= revision) ?? null;
-}
-
-function newestStored(
-  newest: E2dEntry,
-  { history, logs }: View,
-  contents: StoreContents,
-  { lastSeen }: Requester,
-): number {
-  // What a machine saw before a rollback was discarded, so only this history counts.
-  const isInThisHistory =
-    lastSeen?.lineage === history.lineage && history.snapshots.some(({ id }) => id === lastSeen.id);
-  const stored = [...logs, ...orphanLogs(history, contents)].map(newestIn);
-  return largest(
-    [...stored, isInThisHistory ? (lastSeen.revision ?? 0) : 0],
-    newest.record.revision,
-  );
-}
-
-/** Finds logs whose snapshot record is gone. Nothing shows their history, so none is replayed. */
-export function orphanLogs({ lineage, snapshots }: History, { entries, logs }: StoreContents) {
-  const ids = new Set(entries.filter(isE2dEntry).map(({ id }) => id));
-  const oldest = snapshots.at(-1);
-  const isOnlyHistory =
-    historiesOfLineage(entries, lineage).filter((history) => history.lineage === lineage).length ===
-    1;
-  return [...logs.values()].filter(
-    ({ start }) =>
-      start.lineage === lineage &&
-      !ids.has(start.snapshotId) &&
-      (isOnlyHistory || start.snapshotId > (oldest?.id ?? '')),
-  );
+function passesThrough({ entry, revision }: RestorePlan, id: string, { entries }: StoreContents) {
+  const other = entries.find((listed) => listed.id === id);
+  if (other?.kind !== 'e2d' || entry.kind !== 'e2d' || revision === null) return false;
+  const isInHistory = historyOf(entry, entries).snapshots.includes(other);
+  return isInHistory && other.record.revision < revision && haveSameUsers(entry, other);
 }
 
 /**
  * S1: a segment that joins nothing may belong to the history that the cluster really had, so only
  * an operator may ignore it. S15: the segments that do join are offered first, as they lose least.
  */
-function conflictIn({ entry, ranges, revision }: RestorePlan, { logs }: View): Refusal | null {
+function refuseConflict({ entry, ranges, revision }: RestorePlan, { logs }: View): Refusal | null {
   if (entry.kind !== 'e2d' || revision === null) return null;
+  const logOf = (id: string) => logs.find(({ start }) => start.snapshotId === id);
   const conflicts = ranges
-    .flatMap(
-      ({ snapshotId }) => logs.find(({ start }) => start.snapshotId === snapshotId)?.breaks ?? [],
-    )
-    .filter(
-      ({ kind, from, to }) => kind !== 'missing' && to > entry.record.revision && from <= revision,
-    );
+    .flatMap(({ snapshotId }) => logOf(snapshotId)?.breaks ?? [])
+    .filter(({ kind }) => kind !== 'missing')
+    .filter(({ from, to }) => to > entry.record.revision && from <= revision);
   const [conflict] = conflicts;
   if (conflict === undefined) return null;
-  const point = `the latest revision (${revision})`;
-  const why = `the backup store holds conflicting changes for ${revisions(conflict.from, conflict.to)}.`;
   const before = { entry, revision: Math.max(entry.record.revision, conflict.from - 1) };
-  if (conflicts.some(({ kind }) => kind === 'forked'))
-    return refusePoint('gap', { point, why }, [before]);
-  return refusePoint(
-    'gap',
-    {
-      point,
-      why: `${why} Only one version of them continues snapshot ${entry.id}. To accept that version, ask for revision ${revision} by its number.`,
-    },
-    [{ entry, revision }, before],
-  );
+  const isForked = conflicts.some(({ kind }) => kind === 'forked');
+  return messages.conflict(conflict, revision, before, isForked ? null : { entry, revision });
 }
 
 /** Refuses a plan if a newer, unusable snapshot of a later history has stored changes. */
@@ -453,49 +160,23 @@ function refuseLaterChanges(
 ): Refusal | null {
   const lost = later.find(({ id }) => logs.get(id)?.listed.length);
   if (lost === undefined || entry.kind !== 'e2d' || revision === null) return null;
-  return refusePoint(
-    'gap',
-    {
-      point: 'the latest revision',
-      why: `its changes follow snapshot ${lost.id}, which cannot be used.`,
-    },
-    [{ entry, revision }],
-  );
+  return messages.changesFollow(lost, { entry, revision });
 }
 
 function withGapWarning(plan: RestorePlan, { logs }: View): RestorePlan {
   const [revision, upTo] = [plan.revision ?? 0, largest(logs.map(compactedIn))];
-  if (upTo <= revision) return plan;
-  const warning = `The restore lacks ${revisions(revision + 1, upTo)} and any later writes: etcd compacted them before they were backed up.`;
-  return { ...plan, warnings: [...plan.warnings, warning] };
+  return upTo <= revision ? plan : warn(plan, messages.compacted(revision + 1, upTo));
 }
 
-/** A node that was away for many nights can have hundreds of lineages to choose from. */
-const maxDescribed = 4;
+function withDoubtWarning(outcome: Outcome, search: listing.Search): Outcome {
+  if (outcome.kind !== 'plan' || !search.isLeft) return outcome;
+  const { logs } = viewOf(search.history, search.contents, search.requester);
+  const first = (outcome.revision ?? 0) + 1;
+  const last = Math.min(search.end, largest(logs.map(newestIn)));
+  return last < first ? outcome : warn(outcome, messages.leavesOut(first, last));
+}
 
-/** S35: refuses to choose a lineage, and gives the time, revision and origin of each. */
-function askForLineage(
-  names: readonly string[],
-  { entries, logs }: StoreContents,
-): Refusal | Unread {
-  const histories = names.slice(-maxDescribed).map((lineage) => ({
-    lineage,
-    snapshots: lastSnapshots({ snapshots: latestHistoryOf(entries, lineage) }),
-  }));
-  const logsOf = histories.flatMap(({ snapshots }) => snapshots).filter(({ id }) => !logs.has(id));
-  if (logsOf.length > 0) return { kind: 'unread', logsOf };
-  const sentences = histories.flatMap((history) => {
-    const [newest] = history.snapshots;
-    if (newest === undefined) return [];
-    const { parent } = newest.record;
-    const source = parent?.lineage ? `lineage ${parent.lineage}` : `snapshot ${parent?.snapshotId}`;
-    const origin = parent ? `restored from revision ${parent.revision} of ${source}` : 'original';
-    return (
-      `Lineage ${history.lineage} (${origin}) ends at revision ${lastRevisionOf(history, logs)}, ` +
-      `and was last backed up at ${utcSeconds(lastActiveMs(history, logs))} from ` +
-      `${describeOwner(newest)}: ${pointArgument(endOfHistory(newest.id))}.`
-    );
-  });
-  const refusal = ambiguous(names);
-  return { ...refusal, message: [refusal.message, ...sentences].join(' ') };
+function warn<Planned extends Outcome>(outcome: Planned, warning: string): Planned {
+  if (outcome.kind !== 'plan') return outcome;
+  return { ...outcome, warnings: [...outcome.warnings, warning] };
 }

@@ -1,3 +1,4 @@
+import type { SkippedSnapshot } from '../candidates.ts';
 import { defectOf, snapshotVersionBlocker } from '../defects.ts';
 import { eventBetween } from '../graph/histories.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
@@ -24,7 +25,6 @@ export function refusePoint(
   return { ...refusal(reason, message, nearest), unreachable: { point, why } };
 }
 
-/** Refuses a restore because it is unknown which of these lineages is meant. */
 /** Returns the point of a plan, or those that a refusal offers instead. */
 export function pointsOf(outcome: RestorePlan | Refusal): readonly RestorePoint[] {
   if (outcome.kind === 'refusal') return outcome.nearest;
@@ -33,6 +33,7 @@ export function pointsOf(outcome: RestorePlan | Refusal): readonly RestorePoint[
   return [{ entry, revision, ...(branch && { branch }) }];
 }
 
+/** Refuses a restore because it is unknown which of these lineages is meant. */
 export function ambiguous(lineages: readonly string[]): Refusal {
   const names = lineages.join(', ');
   return refusal(
@@ -48,6 +49,18 @@ export function unusableReason(
 ): Refusal['reason'] {
   if (entry === undefined || unusable?.has(entry.id) || defectOf(entry) !== null) return 'damaged';
   return snapshotVersionBlocker(entry, etcdVersion) === null ? 'key' : 'newer';
+}
+
+export function noUsableSnapshot(
+  newest: SkippedSnapshot | undefined,
+  entry: SnapshotEntry | undefined,
+  requester: Requester,
+): Refusal {
+  if (newest === undefined) return refusal('noSnapshot', 'The backup store holds no snapshot.');
+  return refusal(
+    entry === undefined ? 'noSnapshot' : unusableReason(entry, requester),
+    `No snapshot in the backup store can be restored. Snapshot ${newest.id}: ${newest.sentence}`,
+  );
 }
 
 /** Finds the last restorable revision up to `atMost`, and the first one from `atLeast` on. */

@@ -2,11 +2,10 @@ import type { History } from '../graph/histories.ts';
 import { isE2dEntry, isScheduled } from '../snapshot-order.ts';
 import type { Branch } from './branches.ts';
 import { recordsOf, withoutDiverged, withoutDoubtful } from './doubts.ts';
+import { latest } from './latest-messages.ts';
 import { nearestPoints, refusePoint, revisions } from './refusals.ts';
 import type { Refusal, Requester, RestorePlan, StoreContents } from './types.ts';
 import { viewOf } from './view.ts';
-
-const latest = 'the latest revision';
 
 /** Hides the changes of a history that are, or may be, of another one. */
 export function undoubted({ snapshots }: History, contents: StoreContents): StoreContents {

@@ -3,7 +3,7 @@ import { isListedAsEncrypted } from '../../../machines/backup/encryption.ts';
 import { historyOf } from '../../../machines/backup/graph/histories.ts';
 import { undoneHistoryWarnings } from '../../../machines/backup/graph/rollbacks.ts';
 import { highestRevision } from '../../../machines/backup/highest-revision.ts';
-import { candidatesOf } from '../../../machines/backup/planner/latest.ts';
+import { candidatesOf } from '../../../machines/backup/planner/latest-listing.ts';
 import type {
   RestorePlan,
   RestorePoint,

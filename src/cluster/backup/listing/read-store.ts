@@ -1,6 +1,6 @@
 import type { Candidates, SkippedSnapshot } from '../../../../machines/backup/candidates.ts';
 import { membersIndexOf } from '../../../../machines/backup/later-members.ts';
-import { candidatesOf } from '../../../../machines/backup/planner/latest.ts';
+import { candidatesOf } from '../../../../machines/backup/planner/latest-listing.ts';
 import { ambiguous } from '../../../../machines/backup/planner/refusals.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../../../../machines/backup/snapshot-entry.ts';
 import type { StoreReading } from '../../../../machines/backup/snapshot-facts.ts';

@@ -1,6 +1,6 @@
 import { distrustOf, isListedAsEncrypted } from '../../../../machines/backup/encryption.ts';
 import { graphOf } from '../../../../machines/backup/graph/graph.ts';
-import { candidatesOf } from '../../../../machines/backup/planner/latest.ts';
+import { candidatesOf } from '../../../../machines/backup/planner/latest-listing.ts';
 import type {
   Refusal,
   RestorePlan,
