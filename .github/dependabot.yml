@@ -18,6 +18,8 @@ updates:
       # The AWS SDK needs Node.js 22 from January 2027, without a new major version.
       - dependency-name: "@aws-sdk/*"
         update-types: [version-update:semver-minor, version-update:semver-patch]
+      - dependency-name: "@smithy/*"
+        update-types: [version-update:semver-minor, version-update:semver-patch]
 
   - package-ecosystem: github-actions
     directories: [/, /.github/actions/*]

@@ -14,6 +14,7 @@ const directDependencies = {
   '@aws-sdk/client-s3': 'snapshots in S3',
   '@aws-sdk/credential-providers': 'profiles and roles',
   '@aws-sdk/ec2-metadata-service': 'the region of an instance',
+  '@smithy/node-http-handler': 'the timeouts and proxy of AWS requests',
   '@azure/identity': 'identities of Azure',
   '@azure/storage-blob': 'snapshots in Azure',
   '@grpc/grpc-js': 'calls to etcd',

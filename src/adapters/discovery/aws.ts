@@ -10,6 +10,7 @@ import {
   type Instance,
   paginateDescribeInstances,
 } from '@aws-sdk/client-ec2';
+import { NodeHttpHandler } from '@smithy/node-http-handler';
 import { deadline } from '../../base/clock/deadline.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { reloadAwsConfigFiles } from '../object-stores/s3/credentials.ts';
@@ -172,23 +173,25 @@ export async function awsRequest<T>(
   }
 }
 
-/** Returns client options with the region from the AWS provider chain, or else of this instance. */
-export async function awsClientOptions(): Promise<{
-  readonly requestHandler: RequestHandler;
-  readonly region?: string;
-}> {
-  const requestHandler = proxyHandler(
-    (route) => new EC2Client({ requestHandler: { ...timeouts, ...route } }).config.requestHandler,
-  );
-  const clientOptions = { requestHandler };
+/** Returns options that limit responses, and this instance's region unless one is configured. */
+export async function awsClientOptions() {
+  const routed = proxyHandler((route) => new NodeHttpHandler({ ...timeouts, ...route }));
+  const requestHandler: RequestHandler = {
+    async handle(request, options) {
+      const result = await routed.handle(request, options);
+      limitResponseBody(result.response);
+      return result;
+    },
+    destroy: () => routed.destroy?.(),
+  };
   await reloadAwsConfigFiles();
   const client = new EC2Client({});
   try {
     await client.config.region();
-    return clientOptions;
+    return { requestHandler };
   } catch {
     // The error only means that neither the environment nor a profile sets a region.
-    return { ...clientOptions, region: await fromMetadata('placement/region') };
+    return { requestHandler, region: await fromMetadata('placement/region') };
   } finally {
     client.destroy();
   }
@@ -250,20 +253,12 @@ function toDiscoveryError(problem: unknown): E2dError {
   return new E2dError(`The AWS request failed (${reason}).`, { code: 'E2D_DISCOVERY', remedy });
 }
 
-/** Runs `work` with time and response size limits, and then destroys the clients. */
+/** Runs `work` with a time limit, and then destroys the clients. */
 export async function withAwsClients<T>(
   clients: readonly (EC2Client | AutoScalingClient)[],
   { signal, timeoutMs = listTimeoutMs }: { signal: AbortSignal; timeoutMs?: number },
   work: (timeoutSignal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  for (const { config } of clients) {
-    const handle = config.requestHandler.handle.bind(config.requestHandler);
-    config.requestHandler.handle = async (request, options) => {
-      const result = await handle(request, options);
-      limitResponseBody(result.response);
-      return result;
-    };
-  }
   try {
     return await work(deadline(timeoutMs, signal));
   } catch (problem) {

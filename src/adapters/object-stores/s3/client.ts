@@ -90,15 +90,15 @@ export class S3Bucket {
 /** Loads the SDK. Its standard mode retries transient errors with backoff and jitter. */
 export async function openBucket(location: S3Location, settings: S3Settings): Promise<S3Bucket> {
   const { S3 } = await import('@aws-sdk/client-s3');
+  const { NodeHttpHandler } = await import('@smithy/node-http-handler');
   const region = await regionOf(location, settings);
   const credentials = credentialsOf(location, settings, region);
   const isRenewed = credentials instanceof RenewingCredentials;
   const endpoint = settings.endpoint ?? location.endpoint;
-  const handlerFor = (agents: Agents) =>
-    handlerByBodySize((socketTimeout) => {
-      const requestHandler = { connectionTimeout: CONNECT_TIMEOUT_MS, ...agents, socketTimeout };
-      return new S3({ region, requestHandler }).config.requestHandler;
-    });
+  const handlerFor = (agents: Agents) => {
+    const options = { connectionTimeout: CONNECT_TIMEOUT_MS, ...agents };
+    return handlerByBodySize((socketTimeout) => new NodeHttpHandler({ ...options, socketTimeout }));
+  };
   const s3 = new S3({
     region,
     credentials: isRenewed
