@@ -16,6 +16,8 @@ export interface Vote {
 export interface Poll {
   readonly voters: number;
   readonly votes: readonly Vote[];
+  /** A voter that is not known to be damaged has no vote. */
+  readonly isIncomplete?: boolean;
 }
 
 /** A single member cannot confirm its own data. */
@@ -95,7 +97,10 @@ export function judgeNewHistory(
   const isDefended = membersThatAgree(poll).some((id) => !damaged.includes(id));
   const suggestsRevert = hasMajority && !isDefended ? open === undefined : hasOtherChanges;
   const isRevert = isBehind || (suggestsRevert && !isRevertRuledOut);
-  return { hasMajority, isRevert, isDisputed: isDefended || !(hasMajority || isRevert) };
+  // The majority may be copies of one damaged member, and the missing voter the only intact one.
+  const mayBeDefended = hasMajority && poll.isIncomplete === true && !isBehind;
+  const isUnproven = mayBeDefended || !(hasMajority || isRevert);
+  return { hasMajority, isRevert, isDisputed: isDefended || isUnproven };
 }
 
 /**

@@ -177,8 +177,14 @@ export class Arbiter {
       known && !objection.isRepeated
         ? known
         : withEarlierVotes(await this.#poll({ ...objection, endpoint }, seat), known);
-    const wasDamaged = this.verdicts.damagedIn(seat).includes(seat.memberId);
-    const hearing = { ...poll, wasDamaged, wasBehind: wasBehind || known?.wasBehind === true };
+    const knownDamaged = this.verdicts.damagedIn(seat);
+    const accounted = [...knownDamaged, ...poll.votes.map(({ memberId }) => memberId)];
+    const hearing = {
+      ...poll,
+      isIncomplete: seat.voters.some(({ id }) => !accounted.includes(id)),
+      wasDamaged: knownDamaged.includes(seat.memberId),
+      wasBehind: wasBehind || known?.wasBehind === true,
+    };
     this.#last = { url: endpoint.url, hash: end.verified.hash, hearing };
     const damaged = damagedIn(hearing, open);
     await this.verdicts.record(damaged, { ...seat, isDamaged: true, signal });

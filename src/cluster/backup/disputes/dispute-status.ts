@@ -82,7 +82,7 @@ export function disputeWarning(
 ): string {
   const accept = quotedCommand('snapshot', 'verify', '--accept', sinceId);
   const cause = hasMajority
-    ? 'most members contradict the earlier backup, but another member agreed with it'
+    ? 'most members contradict the earlier backup, but another member agreed with it or did not answer'
     : "etcd's data contradicts the earlier backup, and no majority has confirmed either";
   return (
     `the backup is disputed (rule S38): ${cause}. Both are kept, and a restore asks which to ` +

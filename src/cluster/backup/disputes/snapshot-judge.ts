@@ -97,7 +97,7 @@ async function judgeContradiction(
   const judged = judgeNewHistory(hearing ?? { voters: 1, votes: [] }, evidence, open);
   // Only a dispute is reviewed later, so the members that the change log missed are asked now.
   const wereMissed = isKnown && isKnown.votes.length < isKnown.voters;
-  if (member && wereMissed && hasOtherKeys && !judged.isDisputed) {
+  if (member && wereMissed && hasOtherKeys && (judged.hasMajority || !judged.isDisputed)) {
     const question = { ...objection, endpoint: member.endpoint, isRepeated: true };
     return judgeNewHistory(await member.arbiter.ask(question), evidence, open);
   }
