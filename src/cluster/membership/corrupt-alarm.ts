@@ -4,6 +4,7 @@ import {
   compareDataHashes,
   type HashedMember,
   isSuspect,
+  matchesMajorityHash,
 } from '../../../machines/membership/compare-data-hashes.ts';
 import { joinWithAnd } from '../../../machines/phrases.ts';
 import { healthyVoters, leaderStatus, memberName } from '../../../machines/quorum.ts';
@@ -36,7 +37,8 @@ export async function mustDisarmForReplace(
   const { members } = await compareData(own.url, { ...deps, signal: bounds.signal });
   if (!isDespiteMajority && !isSuspect(name, members)) throw dataAgreesError(name, members);
   refuseDelayedRemoval(member, { ...seen, isPaused });
-  refuseCorruptLeader(member, seen, members);
+  // An operator who replaces a member of the majority wants it to copy a leader that differs.
+  if (!matchesMajorityHash(name, members)) refuseCorruptLeader(member, seen, members);
   return true;
 }
 

@@ -1,0 +1,33 @@
+import { expect, test } from 'vitest';
+import { mustDisarmForReplace } from '../../../../src/cluster/membership/corrupt-alarm.ts';
+import { clientUrlOf, member, status } from '../../../support/builders.ts';
+import { scriptedEndpoint, scriptedPool } from '../../adapters/etcd/scripted-endpoint.ts';
+
+/** Replaces `b` despite the majority, while the alarm is raised and `a` leads. */
+function replace(hashes: Record<string, number>) {
+  const members = Object.keys(hashes).map((name) => member(name));
+  const statusOf = (name: string) => ({ ...status(name), leaderId: member('a').id });
+  const endpoints = members.map(({ name, id }) =>
+    scriptedEndpoint(clientUrlOf(name), {
+      memberList: async () => ({ clusterId: 'c1', members }),
+      status: async () => ({ ...statusOf(name), alarms: [{ memberId: id, kind: 'corrupt' }] }),
+      wasSentDatabase: async () => false,
+      hashKv: async () => ({ hash: hashes[name] ?? 0, compactRevision: 1, revision: 900 }),
+    }),
+  );
+  const statuses = Object.fromEntries(members.map(({ id, name }) => [id, statusOf(name)]));
+  const seen = { members, statuses } as never;
+  return mustDisarmForReplace(
+    { member: member('b'), seen, isPaused: false, isDespiteMajority: true },
+    { own: endpoints[0]!, endpoints: scriptedPool(...endpoints), onHashing() {} },
+    {},
+  );
+}
+
+test('S38: a member of a wrong majority can rejoin from the leader that differs', async () => {
+  await expect(replace({ a: 7, b: 8, c: 8 })).resolves.toBe(true);
+});
+
+test('S2: a member of the minority does not rejoin from a leader that differs too', async () => {
+  await expect(replace({ a: 7, b: 9, c: 8, d: 8, e: 8 })).rejects.toThrow('also differs');
+});
