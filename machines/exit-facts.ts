@@ -22,7 +22,7 @@ export type EtcdExitKind =
   | 'bad-flags'
   | 'data-dir-permissions'
   | 'corrupt-data'
-  /** The data differs from another member's, but no two members agree that this copy is wrong. */
+  /** The data differs from another member's. e2d's own comparison decides which is wrong. */
   | 'disputed-data'
   | 'newer-data'
   | 'removed-from-cluster'

@@ -333,6 +333,8 @@ export interface EtcdLaunch {
    * Skips etcd's data comparison at startup. All members have the same data, or compare it later.
    */
   readonly isRestored?: true;
+  /** That comparison has just failed, so it is skipped even if an operator's flag turns it on. */
+  readonly isDisputed?: true;
   /** The cluster-wide etcd settings and their hash (`mark`). Absent if there are none. */
   readonly settings?: Omit<EtcdSettings, 'restarts' | 'via'> & { readonly mark: string };
   /** The version in `settings` is new on this member, so no other binary may stand in for it. */

@@ -27,7 +27,7 @@ function isChange(context: MemberContext): boolean {
 /**
  * A new binary may reject data that the previous one can read, so the previous one is tried first.
  */
-const dataExits: readonly EtcdExitKind[] = ['newer-data', 'corrupt-data'];
+const dataExits: readonly EtcdExitKind[] = ['newer-data', 'corrupt-data', 'disputed-data'];
 
 /** These exits concern membership, or come from an operator's signal. */
 const unrelatedExits: readonly EtcdExitKind[] = ['member-mismatch', 'peers-unreachable', 'stopped'];

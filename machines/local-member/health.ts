@@ -1,6 +1,7 @@
 import { loadingMs } from '../database-time.ts';
 import type { MembersObservation } from '../facts.ts';
 import { otherEndpoints } from '../membership/change-inputs.ts';
+import { isUndecided } from '../membership/compare-data-hashes.ts';
 import { committedIndex } from '../quorum.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { MemberContext, MemberUpdate } from './context.ts';
@@ -30,7 +31,7 @@ export function etcdFails(context: MemberContext): boolean {
 export function ownDataDiffers({ probe, identity }: MemberContext): boolean {
   const { dataVerdict, alarms = [] } = probe ?? {};
   const isListed = dataVerdict?.kind === 'differing' && dataVerdict.names.includes(identity.name);
-  return isListed && dataVerdict.copies === undefined && !alarms.includes('corrupt');
+  return isListed && !isUndecided(dataVerdict) && !alarms.includes('corrupt');
 }
 
 /**

@@ -21,11 +21,12 @@ export function launchRequest(context: MemberContext): EffectInput<'launchEtcd'>
   const { isRestored, ...baseLaunch } = { ...(launch ?? noLaunch), ...settingsOfLaunch(context) };
   // S36: the peers serve during a planned restart, so etcd's own check is enough.
   const isFirstStart = isRestored && !isPlannedRestart(context);
-  // When two members differ, it is unknown which one is damaged. This member may be the third,
-  // which settles that.
-  const skipsDataCheck = failedStarts === 0 ? isFirstStart : lastExit?.kind === 'disputed-data';
+  const isChecked = failedStarts > 0 || !isFirstStart;
+  const firstTry: EtcdLaunch = isChecked ? baseLaunch : { ...baseLaunch, isRestored: true };
+  // S38: it is unknown which member is damaged, and e2d can compare only those that run.
+  const isDisputed = failedStarts > 0 && lastExit?.kind === 'disputed-data';
   return {
-    launch: skipsDataCheck ? { ...baseLaunch, isRestored: true } : baseLaunch,
+    launch: isDisputed ? { ...baseLaunch, isRestored: true, isDisputed } : firstTry,
     name: identity.name,
     premise: data.kind === 'readable' ? 'data' : 'no-data',
     ...clusterToJoin(context, baseLaunch),

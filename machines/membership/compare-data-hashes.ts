@@ -1,5 +1,8 @@
 import { quorumOf } from '../quorum.ts';
 
+/** S38: what the backup says about the members that a majority has outvoted. */
+export type BackupAnswer = 'agrees' | 'contradicts' | 'disputed' | 'unknown';
+
 /** The result of comparing the hashes of all members' data at one revision. */
 export type DataVerdict =
   | { readonly kind: 'same' }
@@ -11,6 +14,8 @@ export type DataVerdict =
       readonly kind: 'differing';
       readonly names: readonly string[];
       readonly copies?: readonly string[];
+      /** S38: set if there is a backup, and it does not confirm that `names` are wrong. */
+      readonly backup?: Exclude<BackupAnswer, 'contradicts'>;
     }
   /** The members differ and no majority agrees, so it is unknown which data is correct. */
   | { readonly kind: 'disputed' }
@@ -46,7 +51,17 @@ export function compareDataHashes(members: readonly HashedMember[]): DataVerdict
 
 /** Tells whether the members differ and it is unknown which of them are correct. */
 export function isUndecided(verdict: DataVerdict): boolean {
-  return verdict.kind === 'disputed' || (verdict.kind === 'differing' && 'copies' in verdict);
+  if (verdict.kind !== 'differing') return verdict.kind === 'disputed';
+  return verdict.copies !== undefined || verdict.backup !== undefined;
+}
+
+/**
+ * S38: a member forgets in a restart that it has copied the leader, so a majority may be one damaged
+ * database. `answer` is null without a backup store.
+ */
+export function withBackupAnswer(verdict: DataVerdict, answer: BackupAnswer | null): DataVerdict {
+  if (verdict.kind !== 'differing' || answer === null || answer === 'contradicts') return verdict;
+  return { ...verdict, backup: answer };
 }
 
 /**

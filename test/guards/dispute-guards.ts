@@ -4,6 +4,53 @@ const file = 'test/unit/cluster/backup/disputes/arbiter.test.ts';
 
 export const disputeGuards: readonly Guard[] = [
   {
+    id: 'S38-backup-before-replacement',
+    rule: 'S38',
+    guard: 'an outvoted member is replaced only if the backup contradicts it too',
+    prevents: 'A damaged leader and its restarted copy replace the only intact member.',
+    file: 'machines/membership/compare-data-hashes.ts',
+    find: ' || verdict.backup !== undefined',
+    without: '',
+    caughtBy: {
+      file: 'test/unit/machines/node/machine.test.ts',
+      test: 'stops an outvoted etcd only if',
+    },
+  },
+  {
+    id: 'S38-backup-answer-is-kept',
+    rule: 'S38',
+    guard: 'a member that has matched the backup stays protected',
+    prevents: 'A later snapshot of the damaged majority condemns the intact member.',
+    file: 'src/cluster/local-member/data-verdict.ts',
+    find: "answer === 'agrees'",
+    without: 'false',
+    caughtBy: {
+      file: 'test/unit/cluster/local-member/data-verdict.test.ts',
+      test: 'not outvoted by a later snapshot',
+    },
+  },
+  {
+    id: 'S38-dispute-condemns-nobody',
+    rule: 'S38',
+    guard: 'a disputed history is no evidence against a member',
+    prevents: 'The damage in the backup condemns the intact member.',
+    file: 'src/cluster/backup/disputes/outvoted-members.ts',
+    find: 'openDispute(entries, lineage) !== undefined',
+    without: 'false',
+    caughtBy: { file, test: 'does not speak against' },
+  },
+  {
+    id: 'S38-missing-voter',
+    rule: 'S38',
+    guard: 'a majority that contradicts the backup is disputed until every voter has answered',
+    prevents:
+      'Two copies of a damaged database displace the backup while the intact member is down.',
+    file: 'machines/backup/disputes.ts',
+    find: 'mayBeDefended || ',
+    without: '',
+    caughtBy: { file, test: 'a voter is missing' },
+  },
+  {
     id: 'S38-recovery-source',
     rule: 'S38',
     guard: 'a recovery prefers an intact source with the same writes',

@@ -19,6 +19,7 @@ import type {
 import type { NodeEffects } from '../../../machines/effects.ts';
 import type { BootstrapPlan, Member } from '../../../machines/facts.ts';
 import type { ClusterAffiliation } from '../../../machines/lifecycle/foreign-nodes.ts';
+import type { BackupAnswer } from '../../../machines/membership/compare-data-hashes.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import type { ObjectStore } from '../../adapters/object-stores/object-store.ts';
 import type { LogOwner } from './change-log/continuous-backup.ts';
@@ -39,6 +40,12 @@ export interface SnapshotManager {
   damagedAmong(members: readonly Member[], cluster: ClusterAffiliation): readonly Member[];
   /** S38: tells whether the latest listing shows a dispute, or one of these as damaged. */
   isContradicted(members: readonly Member[], cluster: ClusterAffiliation): boolean;
+  /** S38: compares members that a majority has outvoted with the backup. Rejects only if aborted. */
+  compareOutvoted(
+    lineage: string,
+    outvoted: readonly EtcdEndpoint[],
+    signal: AbortSignal,
+  ): Promise<BackupAnswer>;
   /** S35: records a requested restore before it serves. A failure is only logged (S19). */
   recordRollback(plan: BootstrapPlan, signal: AbortSignal): Promise<void>;
   /** S33: returns the alive records to write, according to the latest read of the backup store. */
@@ -126,6 +133,7 @@ export interface ReadOnlySnapshotHost {
     | 'restoreTestIsLate'
     | 'missingSnapshotId'
     | 'damagedAmong'
+    | 'compareOutvoted'
     | 'aliveRecordsDue'
     | 'scheduledAtMs'
     | 'read'

@@ -39,6 +39,7 @@ import { Arbiter } from './disputes/arbiter.ts';
 import { DisputeStatus } from './disputes/dispute-status.ts';
 import { isLeftBehind, MemberChoice } from './disputes/member-choice.ts';
 import type { OtherMembers } from './disputes/other-members.ts';
+import { compareOutvoted } from './disputes/outvoted-members.ts';
 import { Review } from './disputes/review.ts';
 import { withEncryptionGuard } from './encryption-guard.ts';
 import type { SnapshotManager, SnapshotRequest } from './host.ts';
@@ -262,6 +263,11 @@ export class StoreManager implements SnapshotManager {
     const entries = this.#opened?.catalogue.lastListing?.entries ?? [];
     const isDisputed = openDispute(entries, cluster.lineage ?? '') !== undefined;
     return isDisputed || this.damagedAmong(members, cluster).length > 0;
+  }
+
+  compareOutvoted(lineage: string, outvoted: readonly EtcdEndpoint[], signal: AbortSignal) {
+    const deps = { ...this.#deps, open: () => this.open(), scan: this.#deps.environment?.scan };
+    return compareOutvoted(lineage, outvoted, { ...deps, signal });
   }
 
   aliveRecordsDue(): DueAliveRecords | null {

@@ -8,6 +8,13 @@ import { describePossibleCopies } from '../membership/compare-members.ts';
 
 const manualRemedy =
   'Find out which data is correct, and run "e2d node replace NAME" for the other members';
+const seeRunbook = 'See docs/runbooks/members-have-different-data.md';
+
+const backupFindings = {
+  agrees: 'it matches the backup',
+  disputed: 'the backup is disputed',
+  unknown: 'e2d cannot compare it with the backup yet',
+};
 
 /**
  * Returns the warning for etcd's `corrupt` alarm, or null. etcd compares the members' data
@@ -20,7 +27,7 @@ export function corruptWarning({ probe }: Pick<NodeContext, 'probe'>): string | 
   if (!probe.alarms.includes('corrupt')) {
     // e2d ran its own comparison, because etcd started while no other member was serving.
     if (dataVerdict === undefined) return null;
-    const remedy = isUndecided(dataVerdict) ? `. ${manualRemedy}` : '';
+    const remedy = isUndecided(dataVerdict) ? `. ${manualRemedy}. ${seeRunbook}` : '';
     return `${describeVerdict(dataVerdict).whose}. etcd is still serving this data${remedy}`;
   }
   const { whose: finding, remedy } = describeVerdict(dataVerdict ?? { kind: 'unknown' });
@@ -43,8 +50,13 @@ function describeVerdict(verdict: DataVerdict): {
 } {
   switch (verdict.kind) {
     case 'differing': {
-      const { names, copies } = verdict;
+      const { names, copies, backup } = verdict;
       const finding = `the data of ${joinWithAnd(names)} differs from the majority`;
+      if (backup !== undefined) {
+        const doubt = 'The majority may be copies of one damaged member (rule S38)';
+        const remedy = `${manualRemedy}. ${seeRunbook}`;
+        return { whose: `${finding}, but ${backupFindings[backup]}. ${doubt}`, remedy };
+      }
       if (copies !== undefined)
         return { whose: `${finding}, ${describePossibleCopies(copies)}`, remedy: manualRemedy };
       const remedy =

@@ -1,11 +1,14 @@
 import { loadingMs } from '../../../machines/database-time.ts';
 import {
+  type BackupAnswer,
   compareDataHashes,
   type DataVerdict,
   isUndecided,
   matchesMajorityHash,
+  withBackupAnswer,
 } from '../../../machines/membership/compare-data-hashes.ts';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
+import type { SnapshotManager } from '../backup/host.ts';
 import type { DiskHost } from '../disk/host.ts';
 import { compareData, type DataComparison } from '../membership/compare-data.ts';
 import type { MemberView } from '../membership/compare-members.ts';
@@ -24,9 +27,11 @@ const timeoutMs = 2_000;
 
 type ComparisonResources = Pick<
   NodeResources,
-  'own' | 'endpoints' | 'clock' | 'etcd' | 'hasYetToCompare' | 'onHashing'
+  'own' | 'endpoints' | 'clock' | 'etcd' | 'hasYetToCompare' | 'onHashing' | 'belonging'
 > & {
-  readonly host: Pick<DiskHost, 'dispute'>;
+  readonly host: Pick<DiskHost, 'dispute'> & {
+    readonly snapshots: Pick<SnapshotManager, 'compareOutvoted'> | null;
+  };
 };
 
 /**
@@ -64,6 +69,7 @@ export function dataVerdicts(
     isComparing = true;
     // If no member responds now, the next comparison may succeed.
     const compared = await runComparison(resources, probe, signal).catch(() => null);
+    const answer = await askBackup(resources, { compared, probe }, signal);
     isComparing = false;
     if (compared === 'confirmed') {
       [verdict, dueMs, awaited] = [null, null, []];
@@ -72,10 +78,13 @@ export function dataVerdicts(
     for (const name of (await host.dispute?.read()) ?? []) possibleCopies.add(name);
     // The alarm may have been cleared in the meantime.
     if (dueMs === null) return;
+    // S38: a later snapshot of the majority must not take the place of this evidence.
+    if (answer === 'agrees')
+      for (const { name } of majorityIn(compared?.members ?? [])) possibleCopies.add(name);
     const members = (compared?.members ?? []).map((one) =>
       possibleCopies.has(one.name) ? { ...one, mayBeCopy: true as const } : one,
     );
-    const newVerdict = compareDataHashes(members);
+    const newVerdict = withBackupAnswer(compareDataHashes(members), answer);
     const isDisputed = isUndecided(newVerdict);
     if (compared) awaited = isDisputed ? members.filter(({ hash }) => hash === null) : [];
     if (isDisputed && newVerdict.kind === 'differing')
@@ -130,6 +139,37 @@ async function runComparison(
   if (await host.dispute?.read()) return compare();
   const limitMs = 15_000 + 3 * loadingMs(databaseBytes);
   return compareInTurn({ own, memberId: status.memberId, clock, limitMs, signal }, compare);
+}
+
+/** Returns null without a backup store, or if this node neither acts nor advises on the result. */
+async function askBackup(
+  { own, endpoints, host, belonging }: ComparisonResources,
+  {
+    compared,
+    probe,
+  }: { readonly compared: DataComparison | 'confirmed' | null; readonly probe: OwnProbe },
+  signal: AbortSignal,
+): Promise<BackupAnswer | null> {
+  if (host.snapshots === null || compared === null || compared === 'confirmed') return null;
+  const { members } = compared;
+  const urls = outvotedIn(members).flatMap(({ clientUrl }) => clientUrl ?? []);
+  const isInMajority = majorityIn(members).some(({ clientUrl }) => clientUrl === own.url);
+  if (urls.length === 0 || (isInMajority && !probe.alarms.includes('corrupt'))) return null;
+  if (belonging.lineage === null) return 'unknown';
+  const outvoted = urls.map((url) => endpoints.at(url));
+  return host.snapshots
+    .compareOutvoted(belonging.lineage, outvoted, signal)
+    .catch(() => 'unknown' as const);
+}
+
+function outvotedIn(members: readonly MemberView[]): readonly MemberView[] {
+  const verdict = compareDataHashes(members);
+  return members.filter(({ name }) => verdict.kind === 'differing' && verdict.names.includes(name));
+}
+
+function majorityIn(members: readonly MemberView[]): readonly MemberView[] {
+  const outvoted = outvotedIn(members);
+  return members.filter((one) => one.hash !== null && !outvoted.includes(one));
 }
 
 async function recordCompared(resources: ComparisonResources, signal: AbortSignal): Promise<void> {

@@ -70,10 +70,20 @@ function flagsWith(rows: readonly DefaultFlag[], input: EtcdArgumentsInput): Fla
   if (input.grpcGateway !== undefined) flags.set('enable-grpc-gateway', String(input.grpcGateway));
   for (const flag of flagsOfEnvironment(input.passEnv ?? [])) flags.delete(flag);
   applyExtra(flags, gates, parseExtraArguments(input.extraArgs ?? []).flags);
+  if (input.launch?.isDisputed) removeInitialCheck(flags, gates);
   if (gates.size > 0 && !(input.passEnv ?? []).includes('ETCD_FEATURE_GATES')) {
     flags.set('feature-gates', [...gates].map(([gate, value]) => `${gate}=${value}`).join(','));
   }
   return flags;
+}
+
+/** S38: etcd would refuse to start again, and a member that stays down can be removed as dead. */
+function removeInitialCheck(flags: Flags, gates: Map<string, string>): void {
+  const rows = defaultFlags.filter(({ notOfRestored }) => notOfRestored);
+  for (const { flag, gate } of rows.flatMap(({ spellings }) => spellings)) {
+    if (gate === undefined) flags.delete(flag);
+    else gates.delete(gate);
+  }
 }
 
 function appliesTo(row: DefaultFlag, input: EtcdArgumentsInput): boolean {

@@ -3,7 +3,6 @@ import type { EtcdExitKind, EtcdExitReason } from '../../../../machines/exit-fac
 import { say } from '../../../base/errors/say.ts';
 import {
   crashSignalLines,
-  differingHashes,
   type ExitLogLine,
   exitLogLines,
   lastError,
@@ -26,8 +25,6 @@ interface Rule {
   /** The message for the operator. `$1`, `$2` stand for the groups of `pattern`. */
   readonly sentence: string;
   readonly mayPass?: true;
-  /** Returns true if the rest of the log contradicts this rule. */
-  readonly isRefuted?: (logTail: string) => boolean;
 }
 
 const diskFull: EtcdExitReason = {
@@ -113,12 +110,7 @@ const rules: readonly Rule[] = [
     sentence: "This member's disk is missing Raft entries that it had already acknowledged.",
   },
   {
-    kind: 'corrupt-data',
-    pattern: /initial corrupt|found data inconsistency/,
-    sentence: "This member's data differs from its peers' data, so etcd refuses to serve it.",
-    isRefuted: isDisputed,
-  },
-  {
+    // S38: etcd cannot tell whether the peers that agree are copies of one damaged member.
     kind: 'disputed-data',
     pattern: /initial corrupt|found data inconsistency/,
     sentence:
@@ -176,15 +168,6 @@ const rules: readonly Rule[] = [
 const gracefulSignals = new Set(['SIGTERM', 'SIGINT']);
 
 /**
- * S2: returns true if etcd's data differs from other members', but no two of those agree with each
- * other. The other member may then be the damaged one.
- */
-function isDisputed(logTail: string): boolean {
-  const hashes = differingHashes(logTail);
-  return hashes.length > 0 && new Set(hashes).size === hashes.length;
-}
-
-/**
  * Finds out why etcd exited, from its exit status and the log of this launch only. etcd exits with
  * the signal that stopped it, even after a clean shutdown. An adopted process has no exit code or
  * signal, so only its log is available.
@@ -237,7 +220,7 @@ function matchExitRules(lines: readonly ExitLogLine[], logTail: string): LoggedE
     for (const rule of rules) {
       for (const { text } of considered) {
         const match = rule.pattern.exec(text);
-        if (match === null || rule.isRefuted?.(logTail)) continue;
+        if (match === null) continue;
         // On a full disk, etcd leaves the end of its WAL half written, and needs space to repair
         // it.
         const isDiskFull = rule.kind === 'corrupt-data' && diskFullPattern.test(logTail);

@@ -11,8 +11,6 @@ export interface ExitLogLine {
 
 const logLine = z.looseObject({ level: z.string(), msg: z.string(), error: z.string().optional() });
 
-const hashMismatchLine = z.object({ 'remote-peer-hash': z.number() });
-
 /** Warnings and errors after which etcd exits. All others are routine. */
 const fatalMessages = new Set([
   'bootstrap failed',
@@ -97,17 +95,6 @@ export function stoppedBySignal(tail: string): boolean {
 /** Returns true if etcd finished its shutdown, which commits and closes its database. */
 export function closedItsData(tail: string): boolean {
   return tail.includes('"msg":"closed etcd server"');
-}
-
-/** Returns the hashes of other members' data that differed from ours when etcd compared them. */
-export function differingHashes(tail: string): readonly number[] {
-  return tail
-    .split('\n')
-    .filter((line) => line.includes('found different hash values from remote peer'))
-    .flatMap((line) => {
-      const parsed = hashMismatchLine.safeParse(jsonOrNull(line));
-      return parsed.success ? [parsed.data['remote-peer-hash']] : [];
-    });
 }
 
 function parseExitLine(line: string): ExitLogLine | null {

@@ -1,6 +1,8 @@
 import { expect, test, vi } from 'vitest';
+import type { BackupAnswer } from '../../../../machines/membership/compare-data-hashes.ts';
 import type { OwnProbe } from '../../../../machines/probe-facts.ts';
 import type { DisputeStore } from '../../../../src/cluster/disk/host.ts';
+import { corruptWarning } from '../../../../src/cluster/local-member/corrupt-warning.ts';
 import { dataVerdicts } from '../../../../src/cluster/local-member/data-verdict.ts';
 import { clientUrlOf, member, status } from '../../../support/builders.ts';
 import { scriptedEndpoint, scriptedPool } from '../../adapters/etcd/scripted-endpoint.ts';
@@ -42,7 +44,8 @@ function lateComparison(
     clock: { nowMs: () => nowMs } as never,
     etcd: { ...runningEtcd, recordCompared },
     hasYetToCompare: true,
-    host: { dispute },
+    belonging: { lineage: 'oak' } as never,
+    host: { dispute, snapshots: null as { compareOutvoted(): Promise<BackupAnswer> } | null },
   };
   const stopped = new AbortController();
   const verdictAt = dataVerdicts(resources, stopped.signal);
@@ -52,7 +55,12 @@ function lateComparison(
     await new Promise((done) => setImmediate(done));
     return { ...verdictAt(probe), goesOn: resources.hasYetToCompare };
   };
-  return { look, hashes, hashed, recordCompared, dispute, verdictAt, stopped };
+  const backupSays = (answer: BackupAnswer) => {
+    const compareOutvoted = vi.fn(async () => answer);
+    resources.host.snapshots = { compareOutvoted };
+    return compareOutvoted;
+  };
+  return { look, backupSays, hashes, hashed, recordCompared, dispute, verdictAt, stopped };
 }
 
 test('S2: a late comparison finishes once a majority reports the same hash', async () => {
@@ -102,6 +110,42 @@ test('S2: a member that copies the leader and restarts between two comparisons h
   expect(hashed, 'S36: nothing is hashed again').toEqual(['a', 'b', 'c']);
   [copies['c'], hashes['c']] = [false, 8];
   expect((await look(60_000)).dataVerdict).toMatchObject({ names: ['a'], copies: ['c'] });
+});
+
+test.each(['disputed', 'unknown'] as const)(
+  'S38: a majority outvotes a member only once the backup contradicts it too: %s',
+  async (backup) => {
+    const { look, backupSays } = lateComparison({ a: 7, b: 8, c: 8 });
+    const outvoted = { kind: 'differing', names: ['a'] };
+    backupSays(backup);
+    expect((await look(0)).dataVerdict).toEqual({ ...outvoted, backup });
+    backupSays('contradicts');
+    expect((await look(60_000)).dataVerdict).toEqual(outvoted);
+  },
+);
+
+test('S38: a member that has matched the backup is not outvoted by a later snapshot', async () => {
+  const hashes = { a: 7, b: 8, c: 8 };
+  const { look, backupSays, dispute } = lateComparison(hashes);
+  backupSays('agrees');
+  expect((await look(0)).dataVerdict).toMatchObject({ names: ['a'], backup: 'agrees' });
+  const restarted = lateComparison(hashes, {}, dispute);
+  restarted.backupSays('contradicts');
+  expect((await restarted.look(0)).dataVerdict).toMatchObject({ copies: ['b', 'c'] });
+});
+
+test('S38: after the alarm, the majority does not advise replacing a member that matches the backup', async () => {
+  const hashes = { a: 8, b: 7, c: 8 };
+  const quiet = lateComparison(hashes);
+  const asked = quiet.backupSays('agrees');
+  await quiet.look(0);
+  expect(asked, 'S36: no database is read without a need').not.toHaveBeenCalled();
+  const { look, backupSays } = lateComparison(hashes);
+  backupSays('agrees');
+  const probe = { ...serving, alarms: ['corrupt'] } as const;
+  const warning = corruptWarning({ probe: { ...probe, ...(await look(0, probe)) } } as never);
+  expect(warning).toContain('the data of b differs from the majority, but it matches the backup');
+  expect(warning).not.toContain('node replace b');
 });
 
 test('S36: a comparison counts although its hashing fails a probe', async () => {

@@ -472,9 +472,20 @@ describe('etcd', () => {
     expect(settledVoter().send(exited(kind)).state).toContain(state);
   });
 
+  test('S38: stops an outvoted etcd only if the backup raises no doubt', () => {
+    const outvoted = { kind: 'differing', names: ['a'] } as const;
+    const run = settledVoter();
+    for (const backup of ['agrees', 'disputed', 'unknown'] as const) {
+      run.send(probed({ dataVerdict: { ...outvoted, backup } }));
+      expect(JSON.stringify(run.snapshot.value)).not.toContain('condemning');
+    }
+    run.send(probed({ dataVerdict: outvoted }));
+    expect(JSON.stringify(run.snapshot.value)).toContain('condemning');
+  });
+
   test('S2: skips the data comparison for one start after an inconclusive one', () => {
     const run = settledVoter().send(exited('disputed-data')).elapse('restartBackoff');
-    expect(run.input('launchEtcd').launch).toMatchObject({ isRestored: true });
+    expect(run.input('launchEtcd').launch).toMatchObject({ isRestored: true, isDisputed: true });
     const again = run.done('launchEtcd', { pid: 8 }).send(exited('crashed'));
     const { launch } = again.elapse('restartBackoff').input('launchEtcd');
     expect(launch).not.toHaveProperty('isRestored');

@@ -72,7 +72,7 @@ describe.each([
     },
   );
 
-  test.each(['bad-flags', 'newer-data', 'corrupt-data'] as const)(
+  test.each(['bad-flags', 'newer-data', 'corrupt-data', 'disputed-data'] as const)(
     'immediately after %s',
     (kind) => {
       const run = exits(stoppedFor(wanted), kind);

@@ -128,6 +128,17 @@ describe('extra arguments', () => {
     );
   });
 
+  test.each([
+    ['3.5.16', '--experimental-initial-corrupt-check'],
+    ['3.6.4', '--feature-gates=InitialCorruptCheck=true'],
+  ] as const)('S38: %s starts without a failed initial check, despite %s', (etcdVersion, flag) => {
+    const launch = { ...base.launch!, isRestored: true } as const;
+    const args = (input: EtcdArgumentsInput['launch']) =>
+      etcdArguments({ ...base, etcdVersion, launch: input, extraArgs: [flag] }).join(' ');
+    expect(args(launch)).toMatch(/initial-?corrupt/i);
+    expect(args({ ...launch, isDisputed: true })).not.toMatch(/initial-?corrupt/i);
+  });
+
   test('an old flag name replaces our default, because 3.6 refuses both together', () => {
     const extraArgs = [
       '--experimental-initial-corrupt-check=false',

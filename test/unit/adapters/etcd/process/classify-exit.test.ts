@@ -77,7 +77,7 @@ describe('the exit message', () => {
     ['corrupt-data', 'corrupt-db-garbage', /This member's database/],
     ['corrupt-data', 'corrupt-db-emptied', /This member's database/],
     ['corrupt-data', 'corrupt-wal-middle', /This member's WAL/],
-    ['corrupt-data', 'differs-from-two', /differs from its peers' data/],
+    ['disputed-data', 'differs-from-two', /not yet known which is corrupt/],
     ['disputed-data', 'differs-from-one', /not yet known which is corrupt/],
     ['corrupt-data', 'existing-with-lost-log', /disk is missing Raft entries/],
   ])('of %s (%s) names what is wrong', (kind, start, expected) => {

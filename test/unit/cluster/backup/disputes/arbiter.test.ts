@@ -69,6 +69,7 @@ async function backedUp(size: number) {
     return {
       manager,
       take,
+      compareOutvoted: () => manager.compareOutvoted('oak', [endpoint], signal),
       async follow() {
         const taken = await take({ mayContinue: true, startsLog: true });
         state = undefined;
@@ -368,6 +369,48 @@ test('S38: members that have copied a damaged one are no majority', async () => 
   await writer.take();
   await writer.review();
   expect(await outcome()).toEqual({ ...disputed, verdicts: ['1/1-damaged'] });
+});
+
+test.each([
+  ['the same changes', damaged, { asks: true }],
+  ['other changes', otherChanges, { asks: true }],
+  ['a lower revision', lower, reverted],
+])('S38: a voter is missing, and the majority has %s', async (_, writes, expected) => {
+  const { set, clusterIds, writerAt, outcome } = await backedUp(3);
+  set(writes, writes, stored);
+  clusterIds[2] = 'c2';
+  await writerAt(0).take();
+  expect(await outcome()).toMatchObject(expected);
+});
+
+test('S28: a missing voter ends the dispute if it returns with the majority’s data', async () => {
+  const { set, clusterIds, writerAt, outcome } = await backedUp(3);
+  set(otherChanges, otherChanges, otherChanges);
+  clusterIds[2] = 'c2';
+  const writer = writerAt(0);
+  await writer.take();
+  clusterIds.fill('c1');
+  await writer.review();
+  expect(await outcome()).toEqual(reverted);
+});
+
+test.each([
+  ['agrees', stored, 0],
+  ['contradicts', damaged, 0],
+  ['unknown', lower, 0],
+  ['unknown', later(damaged), 5],
+])(
+  'S38: the backup answers "%s" for an outvoted member with %j',
+  async (answer, writes, compacted) => {
+    const { writerAt } = await threeAfter(compacted, writes);
+    expect(await writerAt(0).compareOutvoted()).toBe(answer);
+  },
+);
+
+test('S38: a disputed history does not speak against an outvoted member', async () => {
+  const { writerAt } = await threeAfter(0, damaged, damaged, stored);
+  await writerAt(0).take();
+  expect(await writerAt(2).compareOutvoted()).toBe('disputed');
 });
 
 test('S38: copies do not confirm a disputed history', () => {
