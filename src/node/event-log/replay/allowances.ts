@@ -64,6 +64,12 @@ const changes: readonly (Allowances & { readonly revision: number })[] = [
     ],
     timers: [],
   },
+  {
+    revision: 5,
+    // After a failed initial check, etcd starts without it even if the operator turned it on (S38).
+    fields: [{ src: 'launchEtcd', path: 'input.launch.isDisputed' }],
+    timers: [],
+  },
 ];
 
 export function allowancesFor(decisionRevision: number): Allowances {

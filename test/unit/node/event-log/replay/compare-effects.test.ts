@@ -77,6 +77,7 @@ const settings = { version: '3.6.15' };
 test.each<Case>([
   ['a listed field', [start({}, 'takeSnapshot')], [start({ startsLog: true }, 'takeSnapshot')]],
   ['a version change', [launch({ settings })], [launch({ settings, isVersionChange: true })]],
+  ['a failed initial check', [launch({})], [launch({ isDisputed: true })]],
   ['a listed delay', [timer('standInPause', 20_000)], [timer('standInPause', 1_000)]],
   ['a listed timer', [], [timer('replacementPause', 0)]],
   ['a replaced timer', [timer('snapshotPause', 250)], [timer('replacementPause', 0)]],
