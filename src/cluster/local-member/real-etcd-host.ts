@@ -15,6 +15,7 @@ import {
 } from '../../adapters/etcd/flags/cluster-settings.ts';
 import { runsCompactionCheck } from '../../adapters/etcd/flags/compaction-check.ts';
 import { configuredFlags } from '../../adapters/etcd/flags/configured-flags.ts';
+import { withoutInitialCheck } from '../../adapters/etcd/flags/etcd-arguments.ts';
 import { etcdEnvironment } from '../../adapters/etcd/flags/etcd-environment.ts';
 import { adoptEtcd } from '../../adapters/etcd/process/adopt.ts';
 import { lockedDatabaseOf } from '../../adapters/etcd/process/database-lock.ts';
@@ -166,7 +167,8 @@ async function start(
   const member = { name, version, launch, walDir, clusterFlags: launch.settings?.flags };
   const { args, isTrusted, check } = await chooseArguments(deps, member, mayTrust);
   const caCertificates = tls && (await readTrustedCas(tls));
-  const plain = { args, environment: etcdEnvironment(process.env, extra.passEnv) };
+  const passed = etcdEnvironment(process.env, extra.passEnv);
+  const plain = { args, environment: launch.isDisputed ? withoutInitialCheck(passed) : passed };
   const command = (await deps.beforeLaunch?.(plain)) ?? plain;
   // Both options can combine the gateway with authentication without "e2d etcd auth enable".
   const mayBeUnsafe = tls?.clientCertAuth && (config.etcd.grpcGateway || config.login?.isInitial);

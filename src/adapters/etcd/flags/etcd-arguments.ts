@@ -44,6 +44,9 @@ export interface EtcdArgumentsInput {
 }
 
 type Flags = Map<string, string | null>;
+type Variables = Readonly<Record<string, string>>;
+
+const initialCheck = defaultFlags.flatMap((row) => (row.notOfRestored ? row.spellings : []));
 
 /**
  * Builds etcd's command line, as `--flag=value` arguments. Throws `E2D_BAD_ETCD_ARGS` (exit 2) if
@@ -79,11 +82,23 @@ function flagsWith(rows: readonly DefaultFlag[], input: EtcdArgumentsInput): Fla
 
 /** S38: etcd would refuse to start again, and a member that stays down can be removed as dead. */
 function removeInitialCheck(flags: Flags, gates: Map<string, string>): void {
-  const rows = defaultFlags.filter(({ notOfRestored }) => notOfRestored);
-  for (const { flag, gate } of rows.flatMap(({ spellings }) => spellings)) {
+  for (const { flag, gate } of initialCheck) {
     if (gate === undefined) flags.delete(flag);
     else gates.delete(gate);
   }
+}
+
+/** S38: does for the variables that an operator passes what `isDisputed` does for the arguments. */
+export function withoutInitialCheck(environment: Variables): Variables {
+  const kept = Object.entries(environment).flatMap(([name, value]) => {
+    const [flag] = flagsOfEnvironment([name]);
+    const spelling = initialCheck.find((one) => one.flag === flag);
+    if (spelling === undefined) return [[name, value]];
+    const { gate } = spelling;
+    const others = value.split(',').filter((one) => one.split('=')[0]?.trim() !== gate);
+    return gate === undefined ? [] : [[name, others.join(',')]];
+  });
+  return Object.fromEntries(kept);
 }
 
 function appliesTo(row: DefaultFlag, input: EtcdArgumentsInput): boolean {

@@ -4,6 +4,7 @@ import { defaultFlags } from '../../../../../src/adapters/etcd/flags/default-fla
 import {
   type EtcdArgumentsInput,
   etcdArguments,
+  withoutInitialCheck,
 } from '../../../../../src/adapters/etcd/flags/etcd-arguments.ts';
 import { etcdEnvironment } from '../../../../../src/adapters/etcd/flags/etcd-environment.ts';
 import { extraArgumentProblems } from '../../../../../src/base/config/extra-arguments.ts';
@@ -137,6 +138,18 @@ describe('extra arguments', () => {
       etcdArguments({ ...base, etcdVersion, launch: input, extraArgs: [flag] }).join(' ');
     expect(args(launch)).toMatch(/initial-?corrupt/i);
     expect(args({ ...launch, isDisputed: true })).not.toMatch(/initial-?corrupt/i);
+  });
+
+  test('S38: no variable turns a failed initial check on again', () => {
+    const environment = {
+      PATH: '/bin',
+      ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: 'true',
+      ETCD_FEATURE_GATES: 'InitialCorruptCheck=true,CompactHashCheck=true',
+    };
+    expect(withoutInitialCheck(environment)).toEqual({
+      PATH: '/bin',
+      ETCD_FEATURE_GATES: 'CompactHashCheck=true',
+    });
   });
 
   test('an old flag name replaces our default, because 3.6 refuses both together', () => {
