@@ -25,6 +25,7 @@ import type { ObjectStore } from '../../adapters/object-stores/object-store.ts';
 import type { LogOwner } from './change-log/continuous-backup.ts';
 import type { HistoryVerdict } from './digests/compare-history.ts';
 import type { LocalRuns } from './digests/local-runs.ts';
+import type { Sides } from './disputes/outvoted-members.ts';
 
 /** A node's access to the backup store. Every method rejects if the backup store fails. */
 export interface SnapshotManager {
@@ -41,11 +42,7 @@ export interface SnapshotManager {
   /** S38: tells whether the latest listing shows a dispute, or one of these as damaged. */
   isContradicted(members: readonly Member[], cluster: ClusterAffiliation): boolean;
   /** S38: compares members that a majority has outvoted with the backup. Rejects only if aborted. */
-  compareOutvoted(
-    lineage: string,
-    outvoted: readonly EtcdEndpoint[],
-    signal: AbortSignal,
-  ): Promise<BackupAnswer>;
+  compareOutvoted(lineage: string, sides: Sides, signal: AbortSignal): Promise<BackupAnswer>;
   /** S35: records a requested restore before it serves. A failure is only logged (S19). */
   recordRollback(plan: BootstrapPlan, signal: AbortSignal): Promise<void>;
   /** S33: returns the alive records to write, according to the latest read of the backup store. */

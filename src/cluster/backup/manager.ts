@@ -39,7 +39,7 @@ import { Arbiter } from './disputes/arbiter.ts';
 import { DisputeStatus } from './disputes/dispute-status.ts';
 import { isLeftBehind, MemberChoice } from './disputes/member-choice.ts';
 import type { OtherMembers } from './disputes/other-members.ts';
-import { compareOutvoted } from './disputes/outvoted-members.ts';
+import { compareOutvoted, type Sides } from './disputes/outvoted-members.ts';
 import { Review } from './disputes/review.ts';
 import { withEncryptionGuard } from './encryption-guard.ts';
 import type { SnapshotManager, SnapshotRequest } from './host.ts';
@@ -265,9 +265,9 @@ export class StoreManager implements SnapshotManager {
     return isDisputed || this.damagedAmong(members, cluster).length > 0;
   }
 
-  compareOutvoted(lineage: string, outvoted: readonly EtcdEndpoint[], signal: AbortSignal) {
+  compareOutvoted(lineage: string, sides: Sides, signal: AbortSignal) {
     const deps = { ...this.#deps, open: () => this.open(), scan: this.#deps.environment?.scan };
-    return compareOutvoted(lineage, outvoted, { ...deps, signal });
+    return compareOutvoted(lineage, sides, { ...deps, signal });
   }
 
   aliveRecordsDue(): DueAliveRecords | null {

@@ -13,7 +13,7 @@ const seeRunbook = 'See docs/runbooks/members-have-different-data.md';
 const backupFindings = {
   agrees: 'it matches the backup',
   disputed: 'the backup is disputed',
-  unknown: 'e2d cannot compare it with the backup yet',
+  unknown: 'the backup does not show yet which data is correct',
 };
 
 /**

@@ -152,13 +152,15 @@ async function askBackup(
 ): Promise<BackupAnswer | null> {
   if (host.snapshots === null || compared === null || compared === 'confirmed') return null;
   const { members } = compared;
-  const urls = outvotedIn(members).flatMap(({ clientUrl }) => clientUrl ?? []);
+  const endpointsOf = (side: readonly MemberView[]) =>
+    side.flatMap(({ clientUrl }) => (clientUrl === null ? [] : [endpoints.at(clientUrl)]));
+  const outvoted = endpointsOf(outvotedIn(members));
   const isInMajority = majorityIn(members).some(({ clientUrl }) => clientUrl === own.url);
-  if (urls.length === 0 || (isInMajority && !probe.alarms.includes('corrupt'))) return null;
+  if (outvoted.length === 0 || (isInMajority && !probe.alarms.includes('corrupt'))) return null;
   if (belonging.lineage === null) return 'unknown';
-  const outvoted = urls.map((url) => endpoints.at(url));
+  const majority = endpointsOf(majorityIn(members));
   return host.snapshots
-    .compareOutvoted(belonging.lineage, outvoted, signal)
+    .compareOutvoted(belonging.lineage, { outvoted, majority }, signal)
     .catch(() => 'unknown' as const);
 }
 

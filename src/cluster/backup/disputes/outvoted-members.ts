@@ -7,14 +7,22 @@ import { deadline } from '../../../base/clock/deadline.ts';
 import { textOf } from '../../../base/errors/e2d-error.ts';
 import { readLineage } from '../digests/compare-history.ts';
 import type { StoreView } from '../open-snapshots.ts';
+import type { ReachedMember } from './other-members.ts';
 import { collectVotes, type VoteDeps, verifiedPartOf } from './votes.ts';
 
 const storeTimeoutMs = 60_000;
+const readTimeoutMs = 5_000;
+
+/** The two sides of a comparison of the members' hashes. */
+export interface Sides {
+  readonly outvoted: readonly EtcdEndpoint[];
+  readonly majority: readonly EtcdEndpoint[];
+}
 
 /** S38: the backup is the only witness that cannot have copied the leader's database since. */
 export async function compareOutvoted(
   lineage: string,
-  outvoted: readonly EtcdEndpoint[],
+  { outvoted, majority }: Sides,
   deps: VoteDeps & Bounds & { readonly open: () => Promise<StoreView> },
 ): Promise<BackupAnswer> {
   const { open, clock, signal, onProblem } = deps;
@@ -24,14 +32,26 @@ export async function compareOutvoted(
     // The latest history may then be the majority's damage.
     if (openDispute(entries, lineage) !== undefined) return 'disputed';
     if (end === null) return 'unknown';
-    // The backup grows meanwhile, so a member that is behind it may only be lagging.
-    const asked = outvoted.map((endpoint) => ({ memberId: '', endpoint, hasQuorum: false }));
-    const votes = await collectVotes(asked, verifiedPartOf(end), deps);
-    if (votes.some(({ agrees }) => agrees)) return 'agrees';
-    return votes.length === outvoted.length ? 'contradicts' : 'unknown';
+    const votesOf = async (endpoints: readonly EtcdEndpoint[]) => {
+      const members = await Promise.all(endpoints.map((endpoint) => reach(endpoint, signal)));
+      return collectVotes(members, verifiedPartOf(end), deps);
+    };
+    const votes = await votesOf(outvoted);
+    if (!votes.some(({ agrees }) => agrees))
+      return votes.length === outvoted.length ? 'contradicts' : 'unknown';
+    // Both sides agree with a backup that is older than their difference.
+    const [rival] = await votesOf(majority.slice(0, 1));
+    return rival?.agrees === false ? 'agrees' : 'unknown';
   } catch (error) {
     signal.throwIfAborted();
     onProblem(`Cannot compare the members with the backup (S38): ${textOf(error)}`);
     return 'unknown';
   }
+}
+
+/** After a linearizable read, a member that is behind the backup is not merely lagging. */
+async function reach(endpoint: EtcdEndpoint, signal: AbortSignal): Promise<ReachedMember> {
+  const bounds = { signal, timeoutMs: readTimeoutMs };
+  const [read] = await Promise.allSettled([endpoint.linearizableRead(bounds)]);
+  return { memberId: '', endpoint, hasQuorum: read.status === 'fulfilled' };
 }

@@ -69,7 +69,10 @@ async function backedUp(size: number) {
     return {
       manager,
       take,
-      compareOutvoted: () => manager.compareOutvoted('oak', [endpoint], signal),
+      compareOutvoted: (outvoted = endpoint) => {
+        const majority = endpoints.filter((other) => other !== endpoint);
+        return manager.compareOutvoted('oak', { outvoted: [outvoted], majority }, signal);
+      },
       async follow() {
         const taken = await take({ mayContinue: true, startsLog: true });
         state = undefined;
@@ -104,7 +107,7 @@ async function backedUp(size: number) {
   await first.manager.storeReceived(signal);
   const entries = async () => (await catalogue.list({ signal })).entries.filter(isE2dEntry);
   return {
-    ...{ config, objects, etcds, members, clusterIds, writerAt, entries },
+    ...{ config, objects, etcds, endpoints, members, clusterIds, writerAt, entries },
     set(...histories: string[][]) {
       for (const [at, writes] of histories.entries()) etcds[at].writes = [...writes];
     },
@@ -395,17 +398,24 @@ test('S28: a missing voter ends the dispute if it returns with the majority’s 
 });
 
 test.each([
-  ['agrees', stored, 0],
-  ['contradicts', damaged, 0],
-  ['unknown', lower, 0],
-  ['unknown', later(damaged), 5],
+  ['agrees', stored, damaged, 0],
+  ['contradicts', damaged, stored, 0],
+  ['contradicts', lower, stored, 0],
+  ['unknown', [...stored, 'new=wrong'], [...stored, 'new=right'], 0],
+  ['unknown', later(damaged), later(stored), 5],
 ])(
-  'S38: the backup answers "%s" for an outvoted member with %j',
-  async (answer, writes, compacted) => {
-    const { writerAt } = await threeAfter(compacted, writes);
+  'S38: the backup answers "%s" for an outvoted member with %j against %j',
+  async (answer, writes, majority, compacted) => {
+    const { writerAt } = await threeAfter(compacted, writes, majority, majority);
     expect(await writerAt(0).compareOutvoted()).toBe(answer);
   },
 );
+
+test('S1: the backup does not speak against an outvoted member that may be lagging', async () => {
+  const { writerAt, endpoints } = await threeAfter(0, lower, stored, stored);
+  const cutOff = { ...endpoints[0], linearizableRead: () => Promise.reject(new Error('timeout')) };
+  expect(await writerAt(0).compareOutvoted(cutOff)).toBe('unknown');
+});
 
 test('S38: a disputed history does not speak against an outvoted member', async () => {
   const { writerAt } = await threeAfter(0, damaged, damaged, stored);
