@@ -51,6 +51,7 @@ import {
   snapshotRetryMs,
   storeIsFull,
   votersHaveChanged,
+  votersLogIsSuperseded,
 } from './taking-snapshots.ts';
 import {
   awaitedRevisionIsStored,
@@ -81,6 +82,7 @@ export const backupSetup = chartSetup({
     votersHaveChanged,
     snapshotIsToBeReplaced,
     logIsSuperseded,
+    votersLogIsSuperseded,
     snapshotIsDue,
     pruningIsDue,
     ancestorsMayExpire,

@@ -59,6 +59,13 @@ export const snapshotsRegion = backupSetup.createStateConfig({
     },
     taking: {
       description: 'Uploads a snapshot and reads it back, even if the leader changes meanwhile.',
+      on: {
+        'changes.followed': {
+          guard: withField('votersLogIsSuperseded', 'changes'),
+          target: 'waiting',
+          meta: { rule: 'S30' },
+        },
+      },
       invoke: {
         id: 'takeSnapshot',
         src: 'takeSnapshot',

@@ -111,6 +111,11 @@ export function logIsSuperseded(_: BackupContext, { isSuperseded }: FollowedChan
   return isSuperseded === true;
 }
 
+/** Recording the voters waits for a write in this node's change log, which would never arrive. */
+export function votersLogIsSuperseded(context: BackupContext, changes: FollowedChanges): boolean {
+  return logIsSuperseded(context, changes) && onlyVotersHaveChanged(context);
+}
+
 const firstSnapshotMs = 250;
 const peerCheckMs = 2_000;
 const scheduleCheckMs = 10_000;

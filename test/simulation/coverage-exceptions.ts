@@ -1,6 +1,7 @@
 /** The states and transitions that only the tests in test/unit/machines reach. */
 export const walkedByChartTests: readonly string[] = [
   'backup.active.snapshots.waiting #0',
+  'backup.active.snapshots.taking #0',
   'control-store.active.syncing',
   'control-store.active.syncing #0',
   'control-store.active.syncing #1',

@@ -267,6 +267,14 @@ describe('S2: new voters', () => {
     expect(run.send(observed(10, after)).running).toContain('takeSnapshot');
   });
 
+  test('do not keep a new writer waiting for a change log that has been superseded', () => {
+    const run = reportChanges(withNewVoter(), { isSuperseded: true });
+    expect(run.running).not.toContain('takeSnapshot');
+    expect(run.elapse('snapshotPause').input('takeSnapshot').mayContinue).toBe(true);
+    const uploading = reportChanges(withNewVoter({ usersChanged: true }), { isSuperseded: true });
+    expect(uploading.running, 'a snapshot that is needed continues').toContain('takeSnapshot');
+  });
+
   test.each([
     ['the change log is stuck', () => withNewVoter({ isStuck: true })],
     ['users have changed', () => withNewVoter({ usersChanged: true })],
