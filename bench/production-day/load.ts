@@ -116,7 +116,10 @@ export class Load {
     clearTimeout(this.#compactionTimer);
   }
 
-  /** Like Kubernetes, each compaction discards what was written before the previous one. */
+  /**
+   * Like Kubernetes, each compaction discards what was written before the previous one, and the
+   * request does not wait for the work to finish.
+   */
   #compactAfter(delayMs: number, firstKeptWrite: number): void {
     this.#compactionTimer = setTimeout(async () => {
       this.#compactAfter(compactionIntervalMs, this.#writes.length);
@@ -124,7 +127,7 @@ export class Load {
       const endpoint = this.#endpoints.find((candidate) => !this.#down.has(candidate));
       if (revision === undefined || endpoint === undefined) return;
       try {
-        await endpoint.compact(revision, { timeoutMs: withinMs });
+        await this.#call(endpoint, 'KV/Compact', [[1, BigInt(revision)]]);
         this.#compactions += 1;
       } catch (error) {
         if (!this.#isClosed) console.error(`A compaction failed: ${textOf(error)}`);
@@ -165,16 +168,19 @@ export class Load {
   }
 
   /** The gRPC library would use more CPU than an etcd member, on the same cores. */
-  async #put(endpoint: EtcdEndpoint, key: string, leaseId: string | null) {
+  #call(endpoint: EtcdEndpoint, method: string, fields: readonly Field[]) {
     const session = this.#sessions.get(endpoint) ?? this.#dial(endpoint.url);
     this.#sessions.set(endpoint, session);
+    return grpcResponse(grpcRequest(session, method, { message: message(...fields) }));
+  }
+
+  async #put(endpoint: EtcdEndpoint, key: string, leaseId: string | null) {
     const put: readonly Field[] = [
       [1, Buffer.from(key)],
       [2, newValue()],
       [3, BigInt(leaseId ?? 0)],
     ];
-    const request = grpcRequest(session, 'KV/Txn', { message: message([2, [[2, put]]]) });
-    const response = responseType.decode(await grpcResponse(request));
+    const response = responseType.decode(await this.#call(endpoint, 'KV/Txn', [[2, [[2, put]]]]));
     return responseSchema.parse(responseType.toObject(response, { longs: Number })).header;
   }
 
