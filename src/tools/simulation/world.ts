@@ -355,6 +355,10 @@ export class World implements SharedWorld {
     return this.#rollBacks.length;
   }
 
+  wasRolledBackBy(atMs: number): boolean {
+    return this.#rollBacks.some((one) => one.atMs <= atMs);
+  }
+
   recordRollback(copiedAtMs: number): void {
     this.#rollBacks.push({ copiedAtMs, atMs: this.time.nowMs() });
     for (const repeat of this.#afterRollback.splice(0)) repeat();

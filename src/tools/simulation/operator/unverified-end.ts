@@ -2,17 +2,23 @@ import { parseRestorePointName } from '../../../../machines/backup/snapshot-id.t
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import { nameOfPoint } from '../../../cluster/backup/change-log/point-names.ts';
 import { anyEtcdVersion } from '../../../cluster/backup/listing/backup-reader.ts';
+import { segmentsAfterSnapshot } from '../checkers/change-log.ts';
 import type { World } from '../world.ts';
 import { commandEnvironmentOn } from './shell.ts';
 import type { Node } from './step.ts';
 
 /**
- * S35: the operator knows whether the machines were reverted. If not, it declines the last verified
- * point, with an error that names the unverified end which `ID@latest` offers.
+ * S35: the operator knows whether the machines were reverted before the change log ended. If not,
+ * it declines the last verified point, with an error that names the unverified end which
+ * `ID@latest` offers.
  */
 export async function preferUnverifiedEnd(world: World, { machine }: Node, point: string) {
   const { id: from } = parseRestorePointName(point);
-  if (world.rollBackCount > 0 || !world.store?.entries.some(({ id }) => id === from)) return;
+  const { store } = world;
+  const entry = store?.snapshots.find(({ id }) => id === from);
+  if (store === null || entry === undefined) return;
+  const segments = segmentsAfterSnapshot(entry, store);
+  if (segments.some(([, { closedAtMs }]) => world.wasRolledBackBy(closedAtMs))) return;
   const backup = await commandEnvironmentOn(machine).openBackup();
   const latest = await backup?.plan(
     { kind: 'latest', from },
