@@ -270,7 +270,9 @@ function stepAsCoordinator(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
       return { kind: 'release', reason: `${other.name} is no longer reachable` };
     }
   }
-  const rival = otherCoordinators(plan, facts.peers).find((one) => !isStranded(one, plan));
+  const rival = otherCoordinators(plan, facts.peers).find(
+    (one) => !isStranded(one, plan) && !createdLostCluster(one, facts),
+  );
   if (rival && comesBefore(rival, plan)) {
     return {
       kind: 'release',
@@ -316,6 +318,15 @@ function otherCoordinators(plan: BootstrapPlan, peers: readonly Peer[]): readonl
 function isStranded({ plan: vote }: Peer, { snapshot }: BootstrapPlan): boolean {
   const isMultiNode = (vote?.proposal?.nodeIds.length ?? 0) > 1;
   return snapshot?.isRebuild === true && vote?.stage === 'launched' && isMultiNode;
+}
+
+/**
+ * Tells whether a coordinator still announces the plan that created this node's cluster, although it
+ * has lost that data too. It keeps that plan for as long as it waits, and has nothing to cancel.
+ */
+function createdLostCluster({ plan, data, status }: Peer, { identity }: PlanFacts): boolean {
+  const isWaiting = data === 'lost' && status === 'surveying';
+  return isWaiting && plan?.stage === 'launched' && plan.id === identity.lineage;
 }
 
 function byPrecedence(a: Peer, b: Peer): number {

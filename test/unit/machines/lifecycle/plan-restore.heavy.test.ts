@@ -65,6 +65,19 @@ function voting(of: Peer, stage: PinnedPlan['stage'], plan = proposed): Peer {
 }
 
 describe('a plan to restore a lost cluster', () => {
+  test.each([
+    ['that cluster', {}, 'commit'],
+    ['another cluster', { lineage: 'l0' }, 'release'],
+    ['that cluster, and is still installing', { status: 'restoring' }, 'release'],
+  ] as const)('next to a removed node that created %s', (_, changes, kind) => {
+    const { lineage, status } = { lineage: proposed.id, status: 'surveying', ...changes } as const;
+    const plan = { id: proposed.id, stage: 'launched', proposal: proposalOf(proposed) } as const;
+    const peers = [peer('a', { data: 'lost', status, plan })];
+    const alone = identity('d', { requiredSize: 1, lineage });
+    const pinned = { stage: 'acknowledged', plan: planOf(stepOf(alone, peers, chosen)) } as const;
+    expect(stepOf({ ...alone, plan: pinned }, peers, chosen).kind).toBe(kind);
+  });
+
   test('starts with the node with the smallest ID choosing a snapshot', () => {
     expect(stepOf(identity('a'), [peer('b'), peer('c')]).kind).toBe('choose');
     expect(stepOf(identity('b'), [peer('a'), peer('c')]).kind).not.toBe('choose');
