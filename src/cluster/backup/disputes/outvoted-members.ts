@@ -37,11 +37,12 @@ export async function compareOutvoted(
       return collectVotes(members, verifiedPartOf(end), deps);
     };
     const votes = await votesOf(outvoted);
-    if (!votes.some(({ agrees }) => agrees))
-      return votes.length === outvoted.length ? 'contradicts' : 'unknown';
-    // Both sides agree with a backup that is older than their difference.
+    const agrees = votes.some((vote) => vote.agrees);
+    if (!agrees && votes.length < outvoted.length) return 'unknown';
+    // The backup shows nothing if it is older than the difference, or if both sides were reverted.
     const [rival] = await votesOf(majority.slice(0, 1));
-    return rival?.agrees === false ? 'agrees' : 'unknown';
+    if (rival?.agrees === agrees) return 'unknown';
+    return agrees ? 'agrees' : 'contradicts';
   } catch (error) {
     signal.throwIfAborted();
     onProblem(`Cannot compare the members with the backup (S38): ${textOf(error)}`);

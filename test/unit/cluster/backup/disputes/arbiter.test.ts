@@ -401,6 +401,8 @@ test.each([
   ['agrees', stored, damaged, 0],
   ['contradicts', damaged, stored, 0],
   ['contradicts', lower, stored, 0],
+  ['unknown', lower, damaged.slice(0, 2), 0],
+  ['agrees', stored, unreadable, 0],
   ['unknown', [...stored, 'new=wrong'], [...stored, 'new=right'], 0],
   ['unknown', later(damaged), later(stored), 5],
 ])(
