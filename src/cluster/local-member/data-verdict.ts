@@ -80,7 +80,7 @@ export function dataVerdicts(
     if (dueMs === null) return;
     // S38: a later snapshot of the majority must not take the place of this evidence.
     if (answer === 'agrees')
-      for (const { name } of majorityIn(compared?.members ?? [])) possibleCopies.add(name);
+      for (const { name } of sidesOf(compared?.members ?? []).majority) possibleCopies.add(name);
     const members = (compared?.members ?? []).map((one) =>
       possibleCopies.has(one.name) ? { ...one, mayBeCopy: true as const } : one,
     );
@@ -151,27 +151,26 @@ async function askBackup(
   signal: AbortSignal,
 ): Promise<BackupAnswer | null> {
   if (host.snapshots === null || compared === null || compared === 'confirmed') return null;
-  const { members } = compared;
+  const sides = sidesOf(compared.members);
   const endpointsOf = (side: readonly MemberView[]) =>
     side.flatMap(({ clientUrl }) => (clientUrl === null ? [] : [endpoints.at(clientUrl)]));
-  const outvoted = endpointsOf(outvotedIn(members));
-  const isInMajority = majorityIn(members).some(({ clientUrl }) => clientUrl === own.url);
+  const outvoted = endpointsOf(sides.outvoted);
+  const isInMajority = sides.majority.some(({ clientUrl }) => clientUrl === own.url);
   if (outvoted.length === 0 || (isInMajority && !probe.alarms.includes('corrupt'))) return null;
   if (belonging.lineage === null) return 'unknown';
-  const majority = endpointsOf(majorityIn(members));
+  const majority = endpointsOf(sides.majority);
   return host.snapshots
     .compareOutvoted(belonging.lineage, { outvoted, majority }, signal)
     .catch(() => 'unknown' as const);
 }
 
-function outvotedIn(members: readonly MemberView[]): readonly MemberView[] {
+function sidesOf(members: readonly MemberView[]) {
   const verdict = compareDataHashes(members);
-  return members.filter(({ name }) => verdict.kind === 'differing' && verdict.names.includes(name));
-}
-
-function majorityIn(members: readonly MemberView[]): readonly MemberView[] {
-  const outvoted = outvotedIn(members);
-  return members.filter((one) => one.hash !== null && !outvoted.includes(one));
+  const names = verdict.kind === 'differing' ? verdict.names : [];
+  return {
+    outvoted: members.filter(({ name }) => names.includes(name)),
+    majority: members.filter(({ name, hash }) => hash !== null && !names.includes(name)),
+  };
 }
 
 async function recordCompared(resources: ComparisonResources, signal: AbortSignal): Promise<void> {

@@ -42,6 +42,16 @@ export interface ReachedMember {
   readonly hasQuorum: boolean;
 }
 
+export async function reachedMember(
+  memberId: MemberId,
+  endpoint: EtcdEndpoint,
+  signal: AbortSignal,
+): Promise<ReachedMember> {
+  const bounds = { signal, timeoutMs: answerTimeoutMs };
+  const [read] = await Promise.allSettled([endpoint.linearizableRead(bounds)]);
+  return { memberId, endpoint, hasQuorum: read.status === 'fulfilled' };
+}
+
 /** Runs `work` with one connection to each other voter that answers. */
 export async function withOtherVoters<T>(
   others: OtherMembers | undefined,
@@ -58,8 +68,7 @@ export async function withOtherVoters<T>(
     const { clusterId, memberId } = await endpoint.status(bounds);
     // S22: an address may lead to another cluster, or back to the member in question.
     if (clusterId !== seat.clusterId || !wanted.some(({ id }) => id === memberId)) return [];
-    const [read] = await Promise.allSettled([endpoint.linearizableRead(bounds)]);
-    return [{ memberId, endpoint, hasQuorum: read.status === 'fulfilled' }];
+    return [await reachedMember(memberId, endpoint, signal)];
   };
   try {
     const answers = await Promise.all(

@@ -7,11 +7,10 @@ import { deadline } from '../../../base/clock/deadline.ts';
 import { textOf } from '../../../base/errors/e2d-error.ts';
 import { readLineage } from '../digests/compare-history.ts';
 import type { StoreView } from '../open-snapshots.ts';
-import type { ReachedMember } from './other-members.ts';
+import { reachedMember } from './other-members.ts';
 import { collectVotes, type VoteDeps, verifiedPartOf } from './votes.ts';
 
 const storeTimeoutMs = 60_000;
-const readTimeoutMs = 5_000;
 
 /** The two sides of a comparison of the members' hashes. */
 export interface Sides {
@@ -33,7 +32,7 @@ export async function compareOutvoted(
     if (openDispute(entries, lineage) !== undefined) return 'disputed';
     if (end === null) return 'unknown';
     const votesOf = async (endpoints: readonly EtcdEndpoint[]) => {
-      const members = await Promise.all(endpoints.map((endpoint) => reach(endpoint, signal)));
+      const members = await Promise.all(endpoints.map((one) => reachedMember('', one, signal)));
       return collectVotes(members, verifiedPartOf(end), deps);
     };
     const votes = await votesOf(outvoted);
@@ -48,11 +47,4 @@ export async function compareOutvoted(
     onProblem(`Cannot compare the members with the backup (S38): ${textOf(error)}`);
     return 'unknown';
   }
-}
-
-/** After a linearizable read, a member that is behind the backup is not merely lagging. */
-async function reach(endpoint: EtcdEndpoint, signal: AbortSignal): Promise<ReachedMember> {
-  const bounds = { signal, timeoutMs: readTimeoutMs };
-  const [read] = await Promise.allSettled([endpoint.linearizableRead(bounds)]);
-  return { memberId: '', endpoint, hasQuorum: read.status === 'fulfilled' };
 }
