@@ -12,7 +12,7 @@ import { ownFlagProblems } from './own-flags.ts';
 import { presentError } from './present-error.ts';
 import { readArguments, withTwoDashes } from './read-arguments.ts';
 import { withRepeatedKeys } from './repeated-keys.ts';
-import { terminalWithNodeFlags } from './status/node-flags.ts';
+import { terminalWithNodeFlags } from './advice/node-flags.ts';
 
 const leadingSwitch = /^(-v|--verbose|-h|--help)$/;
 const helpSwitch = /^(-h|--help)$/;

@@ -20,7 +20,7 @@ import type { Invocation } from '../command.ts';
 import { etcdSearch } from '../etcd/search.ts';
 import { forceExitAfterLinger } from '../force-exit.ts';
 import { helpOf, usageError } from '../own-flags.ts';
-import { addNodeFlags } from '../status/node-flags.ts';
+import { addNodeFlags } from '../advice/node-flags.ts';
 import { listenForStop } from '../stop-signals.ts';
 import { externalEtcdOf } from './external-etcd.ts';
 import { listenerInPod } from './pod-addresses.ts';

@@ -27,7 +27,7 @@ import { sendHeartbeats } from '../container/heartbeat.ts';
 import { forceExitAfterLinger } from '../force-exit.ts';
 import { limitHeapGrowth } from '../heap-growth.ts';
 import { remedyOf } from '../present-error.ts';
-import { addNodeFlags } from '../status/node-flags.ts';
+import { addNodeFlags } from '../advice/node-flags.ts';
 import { listenForStop } from '../stop-signals.ts';
 import { sendToSystemd } from '../systemd/notify-systemd.ts';
 

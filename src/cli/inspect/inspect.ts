@@ -7,7 +7,7 @@ import { askInspection, askStatus } from '../client/ask-reports.ts';
 import { resolveTargetNode } from '../client/target-node.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag, helpOf, isOn, usageError } from '../own-flags.ts';
-import { reportWithNodeFlags } from '../status/node-flags.ts';
+import { reportWithNodeFlags } from '../advice/node-flags.ts';
 import { listenForHangUp, listenForStop } from '../stop-signals.ts';
 import { withCurrentIds } from './older-report.ts';
 import { captionOf, pictureFormats, renderPicture, subjectNamed } from './picture.ts';

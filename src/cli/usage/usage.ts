@@ -9,7 +9,7 @@ import { byteProgress } from '../output/byte-progress.ts';
 import { commandFlag, isOn, namesExternalEtcd, refuseBadFlags, usageError } from '../own-flags.ts';
 import { localSourceAt, unusablePathError } from '../restore/local-source.ts';
 import { inSession, type Session } from '../session.ts';
-import { addNodeFlags } from '../status/node-flags.ts';
+import { addNodeFlags } from '../advice/node-flags.ts';
 import { commandsOf, type Reach } from './advice-commands.ts';
 import { readPath } from './read-path.ts';
 import { renderUsage } from './render.ts';

@@ -11,7 +11,7 @@ import { sanitize } from '../../../src/base/errors/sanitize.ts';
 import { commands } from '../../../src/cli/commands.ts';
 import { renderEndpoints } from '../../../src/cli/endpoints/render.ts';
 import { presentError } from '../../../src/cli/present-error.ts';
-import { addNodeFlags, terminalWithNodeFlags } from '../../../src/cli/status/node-flags.ts';
+import { addNodeFlags, terminalWithNodeFlags } from '../../../src/cli/advice/node-flags.ts';
 import { startCommand } from '../../../src/cluster/adoption/own-service.ts';
 import { awkwardCases, awkwardTexts, wordsInShell } from '../../support/awkward-text.ts';
 import { callE2d } from '../../support/call-e2d.ts';

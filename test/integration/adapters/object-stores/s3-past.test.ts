@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { OpenStore } from '../../../../src/adapters/object-stores/object-store.ts';
 import { openStore } from '../../../../src/adapters/object-stores/open-store.ts';
 import { commands } from '../../../../src/cli/commands.ts';
-import { addNodeFlags } from '../../../../src/cli/status/node-flags.ts';
+import { addNodeFlags } from '../../../../src/cli/advice/node-flags.ts';
 import { Catalogue } from '../../../../src/cluster/backup/listing/read-catalogue.ts';
 import { Role, statementsSchema } from '../../../support/aws/policy.ts';
 import { callE2d } from '../../../support/call-e2d.ts';

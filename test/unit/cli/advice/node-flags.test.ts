@@ -10,7 +10,7 @@ import {
   addNodeFlags,
   reportWithNodeFlags,
   terminalWithNodeFlags,
-} from '../../../../src/cli/status/node-flags.ts';
+} from '../../../../src/cli/advice/node-flags.ts';
 import { degraded } from '../status-example.ts';
 
 function withFlags(text: string, ...given: readonly (readonly [string, string])[]): string {
