@@ -134,13 +134,17 @@ function stepWithoutPlan(facts: PlanFacts): PlanStep {
   }
   if (restore !== null && restore.choice === null) return { kind: 'choose' };
   const members = [ownMember(facts), ...candidates.filter((one) => one.nodeId !== identity.nodeId)];
-  const planned = members.slice(0, required);
+  const plan = makePlan(facts.nonce, members.slice(0, required), {
+    coordinator: identity.nodeId,
+    snapshot: restore?.choice ?? undefined,
+  });
+  // This node would cancel such a plan at once, and propose it again.
+  const rival = firstRival(facts, plan);
+  if (rival === undefined || !comesBefore(rival, plan)) return { kind: 'acknowledge', plan };
+  const say = sayOn(facts.platform);
   return {
-    kind: 'acknowledge',
-    plan: makePlan(facts.nonce, planned, {
-      coordinator: identity.nodeId,
-      snapshot: restore?.choice ?? undefined,
-    }),
+    kind: 'wait',
+    reason: say`${rival.name} coordinates another plan, which takes precedence. For details, ${runThere([rival.name], 'status')}`,
   };
 }
 
@@ -270,9 +274,7 @@ function stepAsCoordinator(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
       return { kind: 'release', reason: `${other.name} is no longer reachable` };
     }
   }
-  const rival = otherCoordinators(plan, facts.peers).find(
-    (one) => !isStranded(one, plan) && !createdLostCluster(one, facts),
-  );
+  const rival = firstRival(facts, plan);
   if (rival && comesBefore(rival, plan)) {
     return {
       kind: 'release',
@@ -303,12 +305,13 @@ function forbidsPlan(peer: Peer, { snapshot }: BootstrapPlan): boolean {
     : peer.data !== 'none' && peer.data !== 'lost';
 }
 
-/** Returns the live coordinators of other plans, in order of precedence. */
-function otherCoordinators(plan: BootstrapPlan, peers: readonly Peer[]): readonly Peer[] {
-  return peers
+/** Returns the live coordinator whose plan has the highest precedence among all others. */
+function firstRival(facts: PlanFacts, plan: BootstrapPlan): Peer | undefined {
+  return facts.peers
     .filter((peer) => peer.liveness === 'alive' && peer.plan?.proposal !== undefined)
     .filter((peer) => peer.plan?.id !== plan.id)
-    .sort(byPrecedence);
+    .sort(byPrecedence)
+    .find((peer) => !isStranded(peer, plan) && !createdLostCluster(peer, facts));
 }
 
 /**

@@ -74,8 +74,20 @@ describe('a plan to restore a lost cluster', () => {
     const plan = { id: proposed.id, stage: 'launched', proposal: proposalOf(proposed) } as const;
     const peers = [peer('a', { data: 'lost', status, plan })];
     const alone = identity('d', { requiredSize: 1, lineage });
-    const pinned = { stage: 'acknowledged', plan: planOf(stepOf(alone, peers, chosen)) } as const;
+    const pinned = { stage: 'acknowledged', plan: planOf(stepOf(alone, [], chosen)) } as const;
     expect(stepOf({ ...alone, plan: pinned }, peers, chosen).kind).toBe(kind);
+    expect(stepOf(alone, peers, chosen).kind).toBe(kind === 'commit' ? 'acknowledge' : 'wait');
+  });
+
+  test('is not proposed while a plan of other nodes takes precedence', () => {
+    const rival = voting(peer('a'), 'acknowledged');
+    const stepNextTo = (one: Peer) => stepOf(identity('d'), [one, peer('e'), peer('f')], chosen);
+    expect(stepNextTo(rival)).toEqual({
+      kind: 'wait',
+      reason:
+        'a coordinates another plan, which takes precedence. For details, run `e2d status` there',
+    });
+    expect(stepNextTo({ ...rival, liveness: 'failed' }).kind).toBe('acknowledge');
   });
 
   test('starts with the node with the smallest ID choosing a snapshot', () => {
@@ -117,8 +129,9 @@ describe('a plan to restore a lost cluster', () => {
   test('requested by an operator excludes nodes that are waiting for a dead coordinator', () => {
     const order = { kind: 'approve', snapshotId: null, lineage: null } as const;
     const others = [voting(peer('b'), 'acknowledged'), peer('d'), peer('e')];
+    const requested = { ...noRequest, choice: { ...choice, isOrdered: true }, order } as const;
     const namesWith = (coordinator: Peer) =>
-      planOf(stepOf(identity('c'), [coordinator, ...others], { ...chosen, order })).members.map(
+      planOf(stepOf(identity('c'), [coordinator, ...others], requested)).members.map(
         ({ name }) => name,
       );
     const alive = voting(peer('a'), 'acknowledged');
