@@ -1,8 +1,10 @@
 import {
   compareDataHashes,
   type DataVerdict,
+  withBackupAnswer,
 } from '../../../machines/membership/compare-data-hashes.ts';
 import { joinWithAnd } from '../../../machines/phrases.ts';
+import type { BackupHealthReport } from '../../../machines/status-report.ts';
 import { quotedCommand } from '../../../machines/suggested-command.ts';
 import { knownOn } from '../../../machines/versions/hazards.ts';
 import {
@@ -50,11 +52,13 @@ interface VersionReport {
 interface CheckInputs {
   readonly alarms: readonly Alarm[];
   readonly comparison: DataComparison;
+  /** What the queried node knows about the backup. Null if it has no backup store. */
+  readonly backup: Pick<BackupHealthReport, 'damagedMembers' | 'isDisputed'> | null;
   /** Returns the newest patch release of a minor version that e2d can install. */
   readonly newestOf: (minor: string) => string | null;
 }
 
-export function checkReport({ alarms, comparison, newestOf }: CheckInputs): CheckReport {
+export function checkReport({ alarms, comparison, backup, newestOf }: CheckInputs): CheckReport {
   const members = comparison.members
     .map(({ name, version }) => ({ name, version }))
     .toSorted((a, b) => a.name.localeCompare(b.name));
@@ -64,7 +68,7 @@ export function checkReport({ alarms, comparison, newestOf }: CheckInputs): Chec
     const mendedBy = findings.length === 0 ? null : nearestSafeVersion(version, newestOf);
     return { version, findings, mendedBy, avoidable: avoidableBugsOf(version) };
   });
-  const verdict = compareDataHashes(comparison.members);
+  const verdict = withBackup(compareDataHashes(comparison.members), backup);
   const isSound =
     members.every(({ version }) => version !== null) &&
     versions.every(({ findings }) => findings.length === 0) &&
@@ -79,6 +83,14 @@ export function checkReport({ alarms, comparison, newestOf }: CheckInputs): Chec
     alarms: [...new Set(alarms.map(({ kind }) => kind))],
     data: { ...verdict, revision: comparison.revision },
   };
+}
+
+/** S38: the majority alone does not show that a member is wrong, if a backup can be asked. */
+function withBackup(verdict: DataVerdict, backup: CheckInputs['backup']): DataVerdict {
+  if (verdict.kind !== 'differing' || backup === null) return verdict;
+  if (backup.isDisputed) return withBackupAnswer(verdict, 'disputed');
+  const isConfirmed = verdict.names.every((name) => backup.damagedMembers?.includes(name));
+  return withBackupAnswer(verdict, isConfirmed ? 'contradicts' : 'unknown');
 }
 
 /** Prints one line for each member, then the known problems of each running version. */
@@ -148,10 +160,13 @@ function describeData({ data, members }: CheckReport): string {
         : `All members have the same data ${at}.`;
     case 'differing': {
       const difference = `The data on ${joinWithAnd(data.names)} differs from the majority ${at}`;
-      return data.copies === undefined
-        ? `${difference}. Run ${quotedCommand('node', 'replace', data.names[0] ?? '')} to replace ` +
-            'that member.'
-        : `${difference}, ${describePossibleCopies(data.copies)}.`;
+      if (data.copies !== undefined)
+        return `${difference}, ${describePossibleCopies(data.copies)}.`;
+      const replace = quotedCommand('node', 'replace', data.names[0] ?? '');
+      return data.backup === undefined
+        ? `${difference}. Run ${replace} to replace that member.`
+        : `${difference}, but the majority may be copies of one damaged member (rule S38). Before ` +
+            'you replace any member, follow docs/runbooks/members-have-different-data.md.';
     }
     case 'disputed':
       return (

@@ -8,13 +8,15 @@ import { checkReport, renderCheck } from './check-report.ts';
 
 /** Exits with 0 if the cluster's etcd has no known problem, and with 1 otherwise. */
 export async function run(invocation: Invocation): Promise<number> {
-  return inCluster(invocation, async ({ etcd, bounds, known: { endpoints } }) => {
+  return inCluster(invocation, async ({ etcd, bounds, known: { endpoints, report: status } }) => {
     const onHashing = (notice: string) => invocation.terminal.err(`${notice}\n`);
     const [{ alarms }, comparison] = await Promise.all([
       etcd.status(bounds),
       compareData(etcd.url, { endpoints, onHashing, signal: bounds.signal }),
     ]);
-    const report = checkReport({ alarms, comparison, newestOf });
+    // A node that does not answer may have a backup store.
+    const backup = status?.snapshots === null ? null : (status?.snapshots.health ?? {});
+    const report = checkReport({ alarms, comparison, backup, newestOf });
     const asJson = isOn('json', invocation);
     const text = asJson
       ? `${JSON.stringify(report, null, 2)}\n`
