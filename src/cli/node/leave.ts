@@ -35,7 +35,7 @@ export async function runDeparture(
     const { environment, signal } = call.session;
     const cluster = reachedCluster(call);
     const planned = await planDeparture(invocation.args[0], after, cluster);
-    print(describeDeparture(planned));
+    print(describeDeparture(planned, after));
     const isDespiteMajority = isOn('despite-majority', invocation);
     const plan = await checkDeparturePlan(
       planned,
@@ -79,13 +79,17 @@ function reachedCluster({ etcd, bounds, known }: ClusterCall): ReachedCluster {
   return { etcd, endpoints, everywhere, report, bounds };
 }
 
-function describeDeparture({ leaving, remaining, margin, standbys }: DeparturePlan): string {
+function describeDeparture(
+  { leaving, remaining, margin, standbys }: DeparturePlan,
+  { mayReturn }: Pick<LeavingMember, 'mayReturn'>,
+): string {
   const after =
     `Without ${leaving.name}, the cluster has ${countOf(remaining, 'member')} and tolerates ` +
     countOf(margin, 'failure');
-  return standbys.length === 0
-    ? `${after}. No standby node is available to replace it.`
-    : `${after}, until the standby node ${standbys[0]} replaces it.`;
+  if (standbys.length > 0) return `${after}, until the standby node ${standbys[0]} replaces it.`;
+  return mayReturn
+    ? `${after}, until its node has rejoined.`
+    : `${after}. No standby node is available to replace it.`;
 }
 
 function describeShortfall({ remaining, desiredSize, margin }: DeparturePlan): string {

@@ -73,6 +73,7 @@ test('a member whose data differs is named, and an operator can replace it', asy
   const replaced = await healthyNode.run('node', 'replace', corruptNode.name ?? '', '--yes');
   expect(replaced).toMatchObject({ code: 0, stderr: '' });
   expect(replaced.stdout).toMatch(/reads from it may return wrong data/);
+  expect(replaced.stdout).toContain('until its node has rejoined');
   await witnesses.writer.hasWritten(50);
   await expectNothingLost(cluster, witnesses);
   expect(await corruptNode.movedAside()).toHaveLength(1);
