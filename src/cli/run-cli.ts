@@ -4,6 +4,7 @@ import { toggle } from '../base/config/kinds.ts';
 import { didYouMean } from '../base/config/suggest.ts';
 import { explainDiskError } from '../base/errors/disk-errors.ts';
 import { E2dError } from '../base/errors/e2d-error.ts';
+import { terminalWithNodeFlags } from './advice/node-flags.ts';
 import type { Command, Invocation } from './command.ts';
 import { commands } from './commands.ts';
 import { commonFlags } from './common-flags.ts';
@@ -12,7 +13,6 @@ import { ownFlagProblems } from './own-flags.ts';
 import { presentError } from './present-error.ts';
 import { readArguments, withTwoDashes } from './read-arguments.ts';
 import { withRepeatedKeys } from './repeated-keys.ts';
-import { terminalWithNodeFlags } from './advice/node-flags.ts';
 
 const leadingSwitch = /^(-v|--verbose|-h|--help)$/;
 const helpSwitch = /^(-h|--help)$/;

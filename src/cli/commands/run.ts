@@ -21,13 +21,13 @@ import { NodeControl } from '../../node/control.ts';
 import { ResourceStack } from '../../node/driver/resource-stack.ts';
 import type { RunDeps } from '../../node/run.ts';
 import { stopLeftoverEtcd } from '../../node/stop-leftover-etcd.ts';
+import { addNodeFlags } from '../advice/node-flags.ts';
 import { awaitConfig } from '../await-config.ts';
 import type { Invocation } from '../command.ts';
 import { sendHeartbeats } from '../container/heartbeat.ts';
 import { forceExitAfterLinger } from '../force-exit.ts';
 import { limitHeapGrowth } from '../heap-growth.ts';
 import { remedyOf } from '../present-error.ts';
-import { addNodeFlags } from '../advice/node-flags.ts';
 import { listenForStop } from '../stop-signals.ts';
 import { sendToSystemd } from '../systemd/notify-systemd.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { commands } from '../../../src/cli/commands.ts';
 import { addNodeFlags } from '../../../src/cli/advice/node-flags.ts';
+import { commands } from '../../../src/cli/commands.ts';
 
 const container = { E2D_CONTAINER: 'true' };
 const pod = { ...container, POD_NAME: 'e2d-1', POD_NAMESPACE: 'db' };

@@ -8,10 +8,10 @@ import { withdrawalAdvice } from '../../../machines/rolling-restart/fallback.ts'
 import { inaccessibleData } from '../../../src/adapters/etcd/data-dir/inspect-data-dir.ts';
 import { findFileRoot } from '../../../src/adapters/object-stores/directory/paths.ts';
 import { sanitize } from '../../../src/base/errors/sanitize.ts';
+import { addNodeFlags, terminalWithNodeFlags } from '../../../src/cli/advice/node-flags.ts';
 import { commands } from '../../../src/cli/commands.ts';
 import { renderEndpoints } from '../../../src/cli/endpoints/render.ts';
 import { presentError } from '../../../src/cli/present-error.ts';
-import { addNodeFlags, terminalWithNodeFlags } from '../../../src/cli/advice/node-flags.ts';
 import { startCommand } from '../../../src/cluster/adoption/own-service.ts';
 import { awkwardCases, awkwardTexts, wordsInShell } from '../../support/awkward-text.ts';
 import { callE2d } from '../../support/call-e2d.ts';

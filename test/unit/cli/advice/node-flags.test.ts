@@ -3,14 +3,14 @@ import { sayOn } from '../../../../machines/advice/render.ts';
 import { runThere } from '../../../../machines/advice/wording.ts';
 import { advise, renderAdvice, resetNodes, runCommand } from '../../../../machines/remedy.ts';
 import { platformOf } from '../../../../src/base/errors/say.ts';
-import { markCommandsOfOlderNode } from '../../../../src/cli/client/older-nodes.ts';
-import { unmanagedMember } from '../../../../src/cli/cluster/wait.ts';
-import { commands } from '../../../../src/cli/commands.ts';
 import {
   addNodeFlags,
   reportWithNodeFlags,
   terminalWithNodeFlags,
 } from '../../../../src/cli/advice/node-flags.ts';
+import { markCommandsOfOlderNode } from '../../../../src/cli/client/older-nodes.ts';
+import { unmanagedMember } from '../../../../src/cli/cluster/wait.ts';
+import { commands } from '../../../../src/cli/commands.ts';
 import { degraded } from '../status-example.ts';
 
 function withFlags(text: string, ...given: readonly (readonly [string, string])[]): string {
