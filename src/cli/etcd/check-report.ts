@@ -4,7 +4,7 @@ import {
   withBackupAnswer,
 } from '../../../machines/membership/compare-data-hashes.ts';
 import { joinWithAnd } from '../../../machines/phrases.ts';
-import type { BackupHealthReport } from '../../../machines/status-report.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
 import { quotedCommand } from '../../../machines/suggested-command.ts';
 import { knownOn } from '../../../machines/versions/hazards.ts';
 import {
@@ -19,7 +19,10 @@ import type { Alarm } from '../../adapters/etcd/client/endpoint.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
 import { say } from '../../base/errors/say.ts';
 import type { DataComparison } from '../../cluster/membership/compare-data.ts';
-import { describePossibleCopies } from '../../cluster/membership/compare-members.ts';
+import {
+  describePossibleCopies,
+  findWrongMember,
+} from '../../cluster/membership/compare-members.ts';
 import { countOf } from '../output/amounts.ts';
 
 /** What `--json` prints. */
@@ -52,13 +55,13 @@ interface VersionReport {
 interface CheckInputs {
   readonly alarms: readonly Alarm[];
   readonly comparison: DataComparison;
-  /** What the queried node knows about the backup. Null if it has no backup store. */
-  readonly backup: Pick<BackupHealthReport, 'damagedMembers' | 'isDisputed'> | null;
+  /** The queried node's status. Null if it does not answer, so it may have a backup store. */
+  readonly status: Pick<StatusReport, 'snapshots'> | null;
   /** Returns the newest patch release of a minor version that e2d can install. */
   readonly newestOf: (minor: string) => string | null;
 }
 
-export function checkReport({ alarms, comparison, backup, newestOf }: CheckInputs): CheckReport {
+export function checkReport({ alarms, comparison, status, newestOf }: CheckInputs): CheckReport {
   const members = comparison.members
     .map(({ name, version }) => ({ name, version }))
     .toSorted((a, b) => a.name.localeCompare(b.name));
@@ -68,7 +71,7 @@ export function checkReport({ alarms, comparison, backup, newestOf }: CheckInput
     const mendedBy = findings.length === 0 ? null : nearestSafeVersion(version, newestOf);
     return { version, findings, mendedBy, avoidable: avoidableBugsOf(version) };
   });
-  const verdict = withBackup(compareDataHashes(comparison.members), backup);
+  const verdict = withBackup(compareDataHashes(comparison.members), status);
   const isSound =
     members.every(({ version }) => version !== null) &&
     versions.every(({ findings }) => findings.length === 0) &&
@@ -86,10 +89,11 @@ export function checkReport({ alarms, comparison, backup, newestOf }: CheckInput
 }
 
 /** S38: the majority alone does not show that a member is wrong, if a backup can be asked. */
-function withBackup(verdict: DataVerdict, backup: CheckInputs['backup']): DataVerdict {
-  if (verdict.kind !== 'differing' || backup === null) return verdict;
-  if (backup.isDisputed) return withBackupAnswer(verdict, 'disputed');
-  const isConfirmed = verdict.names.every((name) => backup.damagedMembers?.includes(name));
+function withBackup(verdict: DataVerdict, status: CheckInputs['status']): DataVerdict {
+  if (verdict.kind !== 'differing' || status?.snapshots === null) return verdict;
+  const { isDisputed, damagedMembers = [] } = status?.snapshots.health ?? {};
+  if (isDisputed) return withBackupAnswer(verdict, 'disputed');
+  const isConfirmed = verdict.names.every((name) => damagedMembers.includes(name));
   return withBackupAnswer(verdict, isConfirmed ? 'contradicts' : 'unknown');
 }
 
@@ -165,8 +169,7 @@ function describeData({ data, members }: CheckReport): string {
       const replace = quotedCommand('node', 'replace', data.names[0] ?? '');
       return data.backup === undefined
         ? `${difference}. Run ${replace} to replace that member.`
-        : `${difference}, but the majority may be copies of one damaged member (rule S38). Before ` +
-            'you replace any member, follow docs/runbooks/members-have-different-data.md.';
+        : `${difference}, but the majority may be copies of one damaged member (rule S38). ${findWrongMember}.`;
     }
     case 'disputed':
       return (

@@ -14,9 +14,7 @@ export async function run(invocation: Invocation): Promise<number> {
       etcd.status(bounds),
       compareData(etcd.url, { endpoints, onHashing, signal: bounds.signal }),
     ]);
-    // A node that does not answer may have a backup store.
-    const backup = status?.snapshots === null ? null : (status?.snapshots.health ?? {});
-    const report = checkReport({ alarms, comparison, backup, newestOf });
+    const report = checkReport({ alarms, comparison, status, newestOf });
     const asJson = isOn('json', invocation);
     const text = asJson
       ? `${JSON.stringify(report, null, 2)}\n`

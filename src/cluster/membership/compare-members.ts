@@ -145,6 +145,10 @@ export function differencesOf(views: readonly MemberView[]): readonly string[] {
   ];
 }
 
+/** S38: the hashes alone never show which member to replace. Status also asks the backup. */
+export const findWrongMember =
+  'Follow docs/runbooks/members-have-different-data.md to find out which member to replace';
+
 /** Returns a clause that explains why the majority's data may not be the correct data. */
 export function describePossibleCopies(copies: readonly string[]): string {
   return (

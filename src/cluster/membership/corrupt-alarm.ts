@@ -8,10 +8,10 @@ import {
 } from '../../../machines/membership/compare-data-hashes.ts';
 import { joinWithAnd } from '../../../machines/phrases.ts';
 import { healthyVoters, leaderStatus, memberName } from '../../../machines/quorum.ts';
-import { quotedCommand } from '../../../machines/suggested-command.ts';
 import type { CallOptions, EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { compareData, type HashingDeps } from './compare-data.ts';
+import { findWrongMember } from './compare-members.ts';
 import type { ClusterObservation, EtcdCluster } from './transfer-leadership.ts';
 
 interface Replacement {
@@ -85,7 +85,7 @@ function refuseCorruptLeader(
   throw refused(
     `${memberName(member)} would rejoin with a copy of the data on the leader, ${name}, which ` +
       'also differs from the majority.',
-    `Replace the leader first: run ${quotedCommand('node', 'replace', name)}.`,
+    `${findWrongMember}, and which should lead.`,
   );
 }
 
@@ -110,10 +110,7 @@ function dataAgreesError(name: string, members: readonly HashedMember[]): E2dErr
           'differs.',
         {
           code: 'E2D_DATA_AGREES',
-          remedy:
-            `Run ${quotedCommand('node', 'replace', verdict.names[0] ?? '')} instead. ` +
-            'If you are sure that the ' +
-            'majority is wrong, add --despite-majority.',
+          remedy: `${findWrongMember}. If you are sure that the majority is wrong, add --despite-majority.`,
         },
       )
     : new E2dError(

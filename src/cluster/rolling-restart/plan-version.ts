@@ -1,7 +1,6 @@
 import type { EtcdSettings } from '../../../machines/desired-state.ts';
 import { compareDataHashes } from '../../../machines/membership/compare-data-hashes.ts';
 import { joinWithAnd } from '../../../machines/phrases.ts';
-import { quotedCommand } from '../../../machines/suggested-command.ts';
 import {
   hasDowngrade,
   minorOf,
@@ -22,6 +21,7 @@ import type { CallOptions, EtcdEndpoint } from '../../adapters/etcd/client/endpo
 import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
 import { plainErrorOf } from '../../adapters/etcd/client/etcd-error.ts';
 import { compareData, type HashingDeps } from '../membership/compare-data.ts';
+import { findWrongMember } from '../membership/compare-members.ts';
 import { probeCluster } from '../membership/transfer-leadership.ts';
 import { versionRefused } from './version-refused.ts';
 
@@ -111,8 +111,7 @@ async function refuseDifferingData({ etcd, bounds, ...deps }: PlanDeps): Promise
   const verdict = compareDataHashes(members);
   if (verdict.kind === 'differing') {
     throw versionRefused(
-      `the data of ${joinWithAnd(verdict.names)} differs from the majority. Run ` +
-        `${quotedCommand('node', 'replace', verdict.names[0] ?? '')} first`,
+      `the data of ${joinWithAnd(verdict.names)} differs from the majority. ${findWrongMember}`,
     );
   }
   if (verdict.kind === 'disputed') throw versionRefused('the members have different data');

@@ -11,7 +11,7 @@ const daysSince = (date: string) => (Date.parse('2030-01-01') - Date.parse(date)
 
 function runCheck(
   members: readonly (readonly [version: string | null, hash: number | null])[],
-  { kinds = [] as readonly string[], backup = null as object | null } = {},
+  { kinds = [] as readonly string[], status = { snapshots: null } as object | null } = {},
 ) {
   const views = members.map(
     ([version, hash], at): MemberView => ({
@@ -27,7 +27,7 @@ function runCheck(
   );
   const comparison = { revision: 812, members: views, differences: [] };
   const alarms = kinds.map((kind) => ({ memberId: '0', kind }));
-  const report = checkReport({ alarms, comparison, backup, newestOf });
+  const report = checkReport({ alarms, comparison, status, newestOf });
   return { report, text: renderCheck(report, now) };
 }
 
@@ -106,14 +106,17 @@ test.each([
   expect(text).toMatch(message);
 });
 
+const saying = (health: object) => ({ snapshots: { health } });
+
 test.each([
-  ['names no member', {}, 'unknown'],
-  ['names the majority', { damagedMembers: ['n1', 'n3'] }, 'unknown'],
-  ['is disputed', { damagedMembers: ['n2'], isDisputed: true }, 'disputed'],
-  ['names that member', { damagedMembers: ['n2'] }, undefined],
-])('S38: the advice for an outvoted member, if the backup %s', (_, backup, answer) => {
+  ['is unknown', null, 'unknown'],
+  ['names no member', saying({}), 'unknown'],
+  ['names the majority', saying({ damagedMembers: ['n1', 'n3'] }), 'unknown'],
+  ['is disputed', saying({ damagedMembers: ['n2'], isDisputed: true }), 'disputed'],
+  ['names that member', saying({ damagedMembers: ['n2'] }), undefined],
+])('S38: the advice for an outvoted member, if the backup %s', (_, status, answer) => {
   const members = [7, 8, 7].map((hash) => ['3.5.33', hash] as const);
-  const { report, text } = runCheck(members, { backup });
+  const { report, text } = runCheck(members, { status });
   expect(report.data).toEqual({ kind: 'differing', names: ['n2'], backup: answer, revision: 812 });
   expect(text.includes('e2d node replace n2')).toBe(answer === undefined);
   expect(text.includes('may be copies of one damaged member')).toBe(answer !== undefined);

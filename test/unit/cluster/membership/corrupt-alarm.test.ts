@@ -3,8 +3,8 @@ import { mustDisarmForReplace } from '../../../../src/cluster/membership/corrupt
 import { clientUrlOf, member, status } from '../../../support/builders.ts';
 import { scriptedEndpoint, scriptedPool } from '../../adapters/etcd/scripted-endpoint.ts';
 
-/** Replaces `b` despite the majority, while the alarm is raised and `a` leads. */
-function replace(hashes: Record<string, number>) {
+/** Replaces `b` while the alarm is raised and `a` leads. */
+function replace(hashes: Record<string, number>, isDespiteMajority = true) {
   const members = Object.keys(hashes).map((name) => member(name));
   const statusOf = (name: string) => ({ ...status(name), leaderId: member('a').id });
   const endpoints = members.map(({ name, id }) =>
@@ -18,7 +18,7 @@ function replace(hashes: Record<string, number>) {
   const statuses = Object.fromEntries(members.map(({ id, name }) => [id, statusOf(name)]));
   const seen = { members, statuses } as never;
   return mustDisarmForReplace(
-    { member: member('b'), seen, isPaused: false, isDespiteMajority: true },
+    { member: member('b'), seen, isPaused: false, isDespiteMajority },
     { own: endpoints[0]!, endpoints: scriptedPool(...endpoints), onHashing() {} },
     {},
   );
@@ -30,4 +30,13 @@ test('S38: a member of a wrong majority can rejoin from the leader that differs'
 
 test('S2: a member of the minority does not rejoin from a leader that differs too', async () => {
   await expect(replace({ a: 7, b: 9, c: 8, d: 8, e: 8 })).rejects.toThrow('also differs');
+});
+
+test.each([
+  ['a member of the majority', { a: 7, b: 8, c: 8 }, false],
+  ['a member under a leader that differs', { a: 7, b: 9, c: 8, d: 8, e: 8 }, true],
+])('S38: the refusal to replace %s names no other member', async (_, hashes, isDespite) => {
+  const { remedy } = await replace(hashes, isDespite).catch((error) => error);
+  expect(remedy).toContain('members-have-different-data.md');
+  expect(remedy).not.toContain('node replace');
 });
