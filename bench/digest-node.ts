@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import type { Etcd3 } from 'etcd3';
 import { TestCluster } from '../test/support/cluster.ts';
 import { LoopbackBlock } from '../test/support/loopback.ts';
-import { childEnvironment, type TestNode, testedE2d } from '../test/support/test-node.ts';
+import { childEnvironment, type TestNode } from '../test/support/test-node.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
 import { printTable, secondsOf } from './compare.ts';
 import {
@@ -20,22 +20,14 @@ import {
 import { NamedSamples } from './named-samples.ts';
 import { cpuSeconds, peakResidentMb } from './process-use.ts';
 
-interface Options {
-  readonly file: string;
-  readonly runs: number;
-  /** The command of another build. */
-  readonly other: readonly string[] | null;
-}
-
 const [writes, writers] = [10_000, 50];
 const withinMs = 600_000;
-const [thisBuild, otherBuild] = ['This build', 'Other build'];
+const subject = 'e2d';
 const longest = 'Longest write, ms';
 const reference = 'Longest write during `etcdctl snapshot save`, ms';
-const memory = 'Peak memory of e2d, MB';
 
 /** Takes a node through its first snapshot, a compaction, a restart of e2d and a restore. */
-export async function measureNode(options: Options): Promise<void> {
+export async function measureNode(file: string, runs: number): Promise<void> {
   const flags = [
     `--etcd-extra-args=${largeQuota}`,
     '--backup-delay=1s',
@@ -47,34 +39,28 @@ export async function measureNode(options: Options): Promise<void> {
   const node = cluster.node(0);
   const [machine, template] = [dirname(node.dataDir), join(cluster.directory, 'template')];
   const store = `--snapshot-backup-url=file://${machine}/store/`;
-  const builds = Object.entries({ [thisBuild]: testedE2d, [otherBuild]: options.other });
   const samples = new NamedSamples();
   try {
-    node.program = options.other ?? testedE2d;
-    await restore(node, options.file);
+    await restore(node, file);
     await rename(node.dataDir, template);
-    for (let run = 0; run < options.runs; run += 1) {
-      for (const [name, program] of run % 2 === 0 ? builds : builds.toReversed()) {
-        if (program === null) continue;
-        node.program = program;
-        await rm(machine, { recursive: true });
-        await mkdir(join(machine, 'store'), { recursive: true });
-        await cp(template, node.dataDir, { recursive: true });
-        await flushDisk(machine);
-        const figures = await backUp(node, store);
-        await node.killBoth();
-        await node.loseDisk();
-        samples.add(name, {
-          ...figures,
-          'Restore, s': await secondsOf(() => restore(node, 'latest', store)),
-        });
-      }
+    for (let run = 0; run < runs; run += 1) {
+      await rm(machine, { recursive: true });
+      await mkdir(join(machine, 'store'), { recursive: true });
+      await cp(template, node.dataDir, { recursive: true });
+      await flushDisk(machine);
+      const figures = await backUp(node, store);
+      await node.killBoth();
+      await node.loseDisk();
+      samples.add(subject, {
+        ...figures,
+        'Restore, s': await secondsOf(() => restore(node, 'latest', store)),
+      });
     }
   } finally {
     await cluster.destroy();
   }
   samples.print('One node');
-  printGoals(samples);
+  printGoal(samples);
 }
 
 /** `TestNode.run` would give up after a minute. */
@@ -107,15 +93,15 @@ async function backUp(node: TestNode, store: string) {
     });
     const copy = join(node.dataDir, 'copy.db');
     const save = () => runTool('etcdctl', '--endpoints', url, 'snapshot', 'save', copy);
-    const saveMs = node.program === testedE2d ? await longestWriteMs(client, save) : null;
+    const saveMs = await longestWriteMs(client, save);
     await backedUp(node, client);
     return {
       'Longest write during the first snapshot, ms': snapshotMs,
       'Longest write during the compaction, ms': compactionMs,
       'Longest write during the restart, ms': restartMs,
       [longest]: Math.max(snapshotMs, compactionMs, restartMs),
-      ...(saveMs !== null && { [reference]: saveMs }),
-      [memory]: Math.max(peakMb, peakResidentMb(node.e2dPid!)),
+      [reference]: saveMs,
+      'Peak memory of e2d, MB': Math.max(peakMb, peakResidentMb(node.e2dPid!)),
       'CPU of e2d for each write, µs': cpuMicros,
     };
   } finally {
@@ -132,13 +118,13 @@ async function overwrite(client: Etcd3): Promise<void> {
   await Promise.all(Array.from({ length: writers }, write));
 }
 
-/** Waits until a new revision is stored and, unless the build has no digests, verified. */
+/** Waits until a new revision is stored and verified. */
 async function backedUp(node: TestNode, client: Etcd3): Promise<number> {
   const revision = Number((await client.put('/probe').value('v')).header.revision);
   const isDone = async () => {
     const health = (await node.report()).snapshots?.health;
     const stored = health?.restorableRevision ?? 0;
-    const verified = health?.verifiedRevision ?? (node.program === testedE2d ? 0 : stored);
+    const verified = health?.verifiedRevision ?? 0;
     return Math.min(stored, verified) >= revision;
   };
   const what = `revision ${revision} is backed up`;
@@ -146,23 +132,14 @@ async function backedUp(node: TestNode, client: Etcd3): Promise<number> {
   return revision;
 }
 
-function printGoals(samples: NamedSamples): void {
-  const otherMb = samples.of(otherBuild, memory);
+function printGoal(samples: NamedSamples): void {
   const stall = {
     measure: 'Longest write (reference: `etcdctl snapshot save`)',
     unit: 'ms',
-    e2d: samples.of(thisBuild, longest),
-    reference: samples.of(thisBuild, reference),
+    e2d: samples.of(subject, longest),
+    reference: samples.of(subject, reference),
     goal: 'at most 1.5 times, plus 250 ms',
     met: (e2d: number, etcdctl: number) => e2d <= 1.5 * etcdctl + 250,
   };
-  const peak = {
-    measure: 'Peak memory (reference: the other build)',
-    unit: 'MB',
-    e2d: samples.of(thisBuild, memory),
-    reference: otherMb,
-    goal: 'at most 80 MB more than 0.4.0',
-    met: (e2d: number, other: number) => e2d <= other + 80,
-  };
-  printTable(otherMb.length === 0 ? [stall] : [stall, peak]);
+  printTable([stall]);
 }

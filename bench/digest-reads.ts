@@ -1,10 +1,7 @@
-import { randomBytes } from 'node:crypto';
 import { rm, stat } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Etcd3 } from 'etcd3';
-import { readHashKv } from '../src/adapters/etcd/client/hash-kv.ts';
 import { openSnapshot } from '../src/adapters/etcd/client/snapshot-stream.ts';
-import { KeyChanges, KeyDigests } from '../src/cluster/backup/digests/key-digests.ts';
 import { databaseScanIn } from '../src/cluster/backup/digests/scan-database.ts';
 import {
   type EtcdProcess,
@@ -12,25 +9,16 @@ import {
   initialClusterOf,
   waitUntilEtcdHealthy,
 } from '../test/support/etcd-launcher.ts';
-import { waitUntil } from '../test/support/wait-until.ts';
 import { secondsOf } from './compare.ts';
-import {
-  clientOf,
-  flushDisk,
-  keyAt,
-  longestWriteMs,
-  megabyte,
-  runTool,
-} from './digest-database.ts';
+import { clientOf, flushDisk, longestWriteMs, megabyte, runTool } from './digest-database.ts';
 import { NamedSamples } from './named-samples.ts';
 import { cpuSeconds } from './process-use.ts';
 
 const { signal } = new AbortController();
 
-/** Runs a plain etcd whose database fills this share of its quota. */
+/** Runs a plain etcd whose database fills 90% of its quota. */
 async function withEtcd(
   file: string,
-  share: number,
   use: (etcd: EtcdProcess, client: Etcd3) => Promise<void>,
 ): Promise<void> {
   const cluster = await emptyEtcdCluster();
@@ -42,7 +30,7 @@ async function withEtcd(
     const peers = ['--initial-cluster', members, '--initial-advertise-peer-urls', etcd.peerUrl];
     await runTool('etcdutl', 'snapshot', 'restore', file, ...place, ...peers);
     await flushDisk(etcd.dataDir);
-    const quota = `--quota-backend-bytes=${Math.ceil((await stat(file)).size / share)}`;
+    const quota = `--quota-backend-bytes=${Math.ceil((await stat(file)).size / 0.9)}`;
     etcd.start('new', members, [quota, '--enable-pprof', '--unsafe-no-fsync=false']);
     await waitUntilEtcdHealthy(etcd, 120_000);
     await use(etcd, client);
@@ -52,19 +40,14 @@ async function withEtcd(
   }
 }
 
-/** Compares the ways to read all keys, at 90% of the quota. */
-export function measureReads(
-  title: string,
-  { file, pageKeys, runs }: { file: string; pageKeys: number; runs: number },
-): Promise<void> {
-  return withEtcd(file, 0.9, async (etcd, client) => {
+/** Compares a read of the digests with a plain snapshot. */
+export function measureReads(title: string, file: string, runs: number): Promise<void> {
+  return withEtcd(file, async (etcd, client) => {
     const [url, copy] = [etcd.clientUrl, `${etcd.dataDir}.db`];
     const ways = {
       'Digest from the stream': () => readDigests(url),
       '`etcdctl snapshot save`': () =>
         runTool('etcdctl', '--endpoints', url, 'snapshot', 'save', copy),
-      '`HashKV`': () => readHashKv(url, undefined, { revision: 0 }),
-      [`Ranges of ${pageKeys} keys`]: () => readPages(client, pageKeys),
     };
     const samples = new NamedSamples();
     for (let run = 0; run < runs; run += 1) {
@@ -84,16 +67,6 @@ async function readDigests(url: string): Promise<void> {
     await scan.finish();
   } finally {
     await scan.discard();
-  }
-}
-
-/** It hashes nothing, so its time is a lower bound. */
-async function readPages(client: Etcd3, limit: number): Promise<void> {
-  for (let key = Buffer.of(0), revision = 0; ; ) {
-    const page = await client.kv.range({ key, range_end: Buffer.of(0), limit, revision });
-    if (!page.more) return;
-    revision ||= Number(page.header.revision);
-    key = Buffer.concat([page.kvs.at(-1)!.key, Buffer.of(0)]);
   }
 }
 
@@ -127,54 +100,5 @@ async function costOf(etcd: EtcdProcess, client: Etcd3, read: () => Promise<unkn
     'CPU of etcd, s': cpuSeconds(etcd.pid!) - cpuBefore,
     'Extra heap of etcd, MB': peakMb - before.heapMb,
     'Growth of the database, MB': (await sizesOf(etcd)).databaseMb - before.databaseMb,
-  };
-}
-
-/** Compares the ways to learn the hash that a write replaces. */
-export function measureUpdates(file: string, keys: number, runs: number): Promise<void> {
-  return withEtcd(file, 0.25, async (etcd, client) => {
-    const samples = new NamedSamples();
-    const writes = 100 * Math.ceil(keys / 5_000);
-    for (let run = 0; run < runs; run += 1) {
-      samples.add('Table', await updateCost(etcd, client, { writes, withPrevious: false }));
-      samples.add('`prev_kv`', await updateCost(etcd, client, { writes, withPrevious: true }));
-    }
-    samples.print('For each overwritten key');
-  });
-}
-
-async function updateCost(
-  etcd: EtcdProcess,
-  client: Etcd3,
-  { writes, withPrevious }: { writes: number; withPrevious: boolean },
-) {
-  const watch = client.watch().prefix('/bench/');
-  const watcher = await (withPrevious ? watch.withPreviousKV() : watch).create();
-  const changes = new KeyChanges();
-  const digests = KeyDigests.of(changes, { first: 1, revision: 1 });
-  let [seen, bytes, hashingMs] = [0, 0, 0];
-  watcher.on('data', ({ events }) => {
-    const pairs = events.flatMap(({ kv, prev_kv }) => (withPrevious ? [prev_kv, kv] : [kv]));
-    const startedAtMs = performance.now();
-    changes.clear();
-    for (const { key, value } of pairs) {
-      changes.add(digests.revision + 1, { kind: 'put', key, value, createRevision: 1, version: 1 });
-      bytes += key.length + value.length;
-    }
-    if (!withPrevious) digests.apply(changes);
-    hashingMs += performance.now() - startedAtMs;
-    seen += events.length;
-  });
-  const [value, cpuBefore] = [randomBytes(900), cpuSeconds(etcd.pid!)];
-  for (let first = 0; first < writes; first += 100) {
-    const put = (_: unknown, at: number) => ({ request_put: { key: keyAt(first + at), value } });
-    await client.kv.txn({ success: Array.from({ length: 100 }, put) });
-  }
-  await waitUntil(() => seen === writes, { what: 'all events arrive', withinMs: 60_000 });
-  await watcher.cancel();
-  return {
-    'CPU of etcd, µs': (1e6 * (cpuSeconds(etcd.pid!) - cpuBefore)) / writes,
-    'Hashing, µs': (1e3 * hashingMs) / writes,
-    'Bytes received': bytes / writes,
   };
 }

@@ -1,40 +1,33 @@
 /**
- * Measures what the digests of all keys cost, and the alternatives. README.md has the method.
+ * Measures what the digests of all keys cost. README.md has the method.
  *
- * `tsx bench/digest.ts --dir DIR [--other DIR] [--keys N] [--runs N] [PART...]`
+ * `tsx bench/digest.ts --dir DIR [--keys N] [--runs N] [PART...]`
  */
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { parsePositive, parseRuns, secondsOf } from './compare.ts';
 import { cachedSnapshot } from './digest-database.ts';
 import { measureNode } from './digest-node.ts';
-import { measureReads, measureUpdates } from './digest-reads.ts';
+import { measureReads } from './digest-reads.ts';
 
 const text = { type: 'string' } as const;
 const { values, positionals } = parseArgs({
-  options: { dir: text, other: text, keys: text, runs: text },
+  options: { dir: text, keys: text, runs: text },
   allowPositionals: true,
 });
 if (values.dir === undefined) throw new Error('Pass --dir, a directory for the filled databases.');
 const directory = resolve(values.dir);
 const keys = parsePositive(process.argv, '--keys', 1_000_000);
 const runs = parseRuns(process.argv, 5);
-const other =
-  values.other === undefined
-    ? null
-    : [process.execPath, resolve(values.other, 'dist/src/cli/main.js')];
 
 /** Four of these keys fill a page of 4 kB. */
 const manyKeys = () => cachedSnapshot(directory, keys, 840);
 const largeValues = () => cachedSnapshot(directory, Math.ceil(keys / 1_000), 1_000_000);
 const parts: Readonly<Record<string, () => Promise<unknown>>> = {
   fill: () => manyKeys().then(largeValues),
-  node: async () => measureNode({ file: await manyKeys(), runs, other }),
-  reads: async () =>
-    measureReads(`${keys} keys`, { file: await manyKeys(), pageKeys: 10_000, runs }),
-  large: async () =>
-    measureReads('Values of 1 MB', { file: await largeValues(), pageKeys: 100, runs }),
-  updates: async () => measureUpdates(await manyKeys(), keys, runs),
+  node: async () => measureNode(await manyKeys(), runs),
+  reads: async () => measureReads(`${keys} keys`, await manyKeys(), runs),
+  large: async () => measureReads('Values of 1 MB', await largeValues(), runs),
 };
 
 // Clusters stop their processes in exit handlers, which an unhandled signal would skip.
