@@ -34,8 +34,8 @@ export const planGuards: readonly Guard[] = [
     guard: 'the token is unique to the plan',
     prevents: 'Two clusters mistake each other’s members for their own.',
     file,
-    find: 'plan: makePlan(facts.nonce, planned',
-    without: "plan: makePlan('', planned",
+    find: 'const plan = makePlan(facts.nonce,',
+    without: "const plan = makePlan('',",
     caughtBy: caughtBy('has an ID that covers the nonce and the members'),
   },
   {
