@@ -87,20 +87,26 @@ function pageReports({ ask, askCertificates, readRanges, signal }: Inspection): 
 }
 
 function backupSummary(report: InspectReport, cache: RangeCache | null): BackupSummary {
+  const level = backupLevel(report);
+  const verdict =
+    describeBackup(report) ?? 'unknown, because this version of e2d does not report it';
   return {
     isConfigured: report.snapshots !== null,
-    verdict: describeBackup(report) ?? 'unknown, because this version of e2d does not report it',
-    level: backupLevel(report),
+    verdict: level === 'neutral' ? 'not confirmed during the restore' : verdict,
+    level,
     details: describeSnapshots(report).map((text, at) => (at === 0 ? `Snapshots: ${text}` : text)),
     ranges: cache?.get(report, systemClock.wallTime().getTime()) ?? null,
   };
 }
 
-function backupLevel({ snapshots }: InspectReport): BackupSummary['level'] {
+function backupLevel(report: InspectReport): BackupSummary['level'] {
+  const { snapshots } = report;
   if (!snapshots?.health) return 'wait';
   const { state } = backupVerdict(snapshots.health, snapshots);
   if (state === 'unhealthy' || snapshots.health.isUnknownTooLong) return 'bad';
-  return snapshots.failures > 0 || state === 'empty' || state === 'unknown' ? 'wait' : 'good';
+  if (snapshots.failures > 0) return 'wait';
+  if (state !== 'empty' && state !== 'unknown') return 'good';
+  return isRestoring(report) ? 'neutral' : 'wait';
 }
 
 /** Returns the description of the charts, and their pictures. */

@@ -22,7 +22,7 @@ export interface PageReport extends InspectReport {
 export interface BackupSummary {
   readonly isConfigured: boolean;
   readonly verdict: string;
-  readonly level: 'good' | 'wait' | 'bad';
+  readonly level: 'good' | 'neutral' | 'wait' | 'bad';
   readonly details: readonly string[];
   /** Null if there is no backup store or no cluster to read the ranges for. */
   readonly ranges: BackupRanges | null;

@@ -8,6 +8,8 @@ export type ReadRanges = (signal: AbortSignal) => Promise<readonly RestorableRan
 /** Listing a backup store costs requests, so it is done much less often than polling the node. */
 const refreshMs = 300_000;
 const retryMs = 30_000;
+/** A restored cluster has no range until its first snapshot. The delay doubles with each read. */
+const firstEmptyRetryMs = 2_000;
 const deadlineMs = 120_000;
 
 /** Reads the restorable ranges in the background, so that a slow store never delays a report. */
@@ -17,6 +19,7 @@ export class RangeCache {
   #ranges: BackupRanges = { kind: 'loading' };
   #lineage: string | null = null;
   #dueMs = 0;
+  #emptyReads = 0;
   #isReading = false;
 
   constructor(read: ReadRanges, signal: AbortSignal) {
@@ -35,11 +38,14 @@ export class RangeCache {
 
   async #refresh(lineage: string, nowMs: number): Promise<void> {
     this.#isReading = true;
+    if (lineage !== this.#lineage) this.#emptyReads = 0;
     this.#lineage = lineage;
     try {
       const signal = deadline(deadlineMs, this.#signal);
-      this.#ranges = { kind: 'read', ranges: await this.#read(signal), readAtMs: nowMs };
-      this.#dueMs = nowMs + refreshMs;
+      const ranges = await this.#read(signal);
+      this.#ranges = { kind: 'read', ranges, readAtMs: nowMs };
+      const delayMs = ranges.length > 0 ? refreshMs : firstEmptyRetryMs * 2 ** this.#emptyReads++;
+      this.#dueMs = nowMs + Math.min(delayMs, refreshMs);
     } catch (error) {
       this.#ranges = { kind: 'failed', message: textWithRemedy(error) };
       this.#dueMs = nowMs + retryMs;

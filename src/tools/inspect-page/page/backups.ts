@@ -23,7 +23,8 @@ export function rangeTimeline(result: BackupRanges | null): Content {
     `Read from the backup store at ${utcTime(result.readAtMs)}. `,
     'Encrypted backups are shown only if this command can read their key.',
   );
-  if (spans.length === 0) return [element('p.is-bad', 'No restorable range was found.'), note];
+  // The verdict above says whether that is a fault.
+  if (spans.length === 0) return [element('p', 'No restorable range was found yet.'), note];
   const [from, to] = [spans[0]?.fromMs ?? 0, Math.max(...spans.map(({ toMs }) => toMs))];
   const gaps = spans.filter(({ range }) => range === null).length;
   const count = gaps === 0 ? 'no gaps' : gaps === 1 ? '1 gap' : `${gaps} gaps`;

@@ -185,6 +185,15 @@ describe('the live node', () => {
       /^Cluster c1.*Members.*Quorum.*Backup\s.*Certificates.*Warnings.*Free some.*Backups.*Chart/s,
     );
     expect(await text('lines')).toMatch(/Quorum\s+Held.*Certificates\s+Valid for 10 d/s);
+
+    const { node, snapshots } = await nodeAt(0).ask({ signal: new AbortController().signal });
+    nodeAt(0).statusChanges = {
+      node: { ...node, state: 'active.restoringFromSnapshot.installing' },
+      waitingFor: null,
+      snapshots: { ...snapshots!, health: { ...snapshots!.health!, behindMs: null } },
+    };
+    await expect.poll(() => text('backup-verdict')).toBe('Not confirmed during the restore');
+    expect(await page.locator('#backup-verdict :is(.is-wait, .is-bad)').count()).toBe(0);
     expect(opened().complaints).toEqual([]);
   });
 

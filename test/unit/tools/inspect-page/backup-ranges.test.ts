@@ -33,3 +33,15 @@ test('ranges are read in the background, and again when due or after a restore',
   expect(await getAfterRead('l2', 61_000)).toMatchObject({ readAtMs: 61_000 });
   expect(await getAfterRead('l2', 361_000)).toMatchObject({ readAtMs: 361_000 });
 });
+
+test('a restored cluster without a range is read again soon, and then less often', async () => {
+  const report = { cluster: { lineage: 'l2' }, snapshots: {} } as StatusReport;
+  const cache = new RangeCache(async () => [], new AbortController().signal);
+  const readTimes = new Set();
+  for (let nowMs = 0; nowMs <= 20_000; nowMs += 1_000) {
+    cache.get(report, nowMs);
+    await settle();
+    readTimes.add(Object(cache.get(report, nowMs)).readAtMs);
+  }
+  expect([...readTimes]).toEqual([0, 2_000, 6_000, 14_000]);
+});
