@@ -73,7 +73,8 @@ test('S1: a member whose data dir has a new name is found', async () => {
     dataDir,
     peerUrl,
   });
-  const onLoopback = 'http://127.0.0.2:2380';
+  // A trial on this machine may have left a real marker for a usual address.
+  const onLoopback = `http://${new LoopbackBlock().next()}:2380`;
   expect(await findPreviousDataDir(renamed, onLoopback), 'a trial beside it').toBeNull();
   expect(await findPreviousDataDir({ dataDir, env }, peerUrl)).toBeNull();
 });
