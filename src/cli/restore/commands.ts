@@ -52,7 +52,7 @@ export const restoreCommands: readonly Command[] = [
       },
       {
         does: 'Restore without confirmation, in a script',
-        line: 'e2d restore latest --yes --lineage 1f2e3d4c5b6a7988',
+        line: 'e2d restore latest --yes --lineage 8a176e87b228bca3.0-f50f59580f95f6e9',
       },
     ],
     load: () => import('./restore.ts'),
