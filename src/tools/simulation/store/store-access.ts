@@ -28,6 +28,7 @@ export class StoreAccess implements OpenStore {
   readonly #store: SimulatedStore;
   /** The snapshots that this process began to upload and has not finished, with their lineage. */
   readonly #uploads = new Map<string, string>();
+  #lastLineage = '';
 
   constructor(e2dProcess: StoreProcess, store: SimulatedStore) {
     this.#process = e2dProcess;
@@ -66,7 +67,7 @@ export class StoreAccess implements OpenStore {
     const id = directoryOf(key);
     if (key === uploadMarkerKey(id))
       this.#uploads.set(id, uploadMarkerSchema.parse(JSON.parse(bytes.toString())).lineage);
-    const lineage = this.#uploads.get(id) ?? this.#lineage;
+    const lineage = this.#uploads.get(id) ?? this.#noteLineage();
     await this.create(key, decodeObject(key, bytes), { lineage, signal });
     if (key === metaKey(id)) this.#uploads.delete(id);
     return true;
@@ -74,7 +75,7 @@ export class StoreAccess implements OpenStore {
 
   async #remove(key: string, { signal }: Bounds): Promise<void> {
     const isUndo = this.#uploads.has(directoryOf(key));
-    const options = { lineage: this.#lineage, signal };
+    const options = { lineage: this.#noteLineage(), signal };
     try {
       await this.#call((caller) => this.#store.remove(key, { ...caller, isUndo }), options);
     } catch (error) {
@@ -84,8 +85,11 @@ export class StoreAccess implements OpenStore {
     }
   }
 
-  get #lineage(): string {
-    return this.#process.machine.identity?.lineage ?? '';
+  /** A process still acts for its cluster while the disk with its identity is away. */
+  #noteLineage(): string {
+    const { identity } = this.#process.machine;
+    if (identity !== null) this.#lastLineage = identity.lineage ?? '';
+    return this.#lastLineage;
   }
 
   async #call<T>(
@@ -94,6 +98,7 @@ export class StoreAccess implements OpenStore {
   ) {
     const { lineage, signal } = options;
     signal.throwIfAborted();
+    this.#noteLineage();
     const { random, address: host } = this.#process.machine;
     const caller = { random, host, lineage: lineage ?? '' };
     return this.#process.reach(() => call(caller), lineage !== undefined);
