@@ -55,6 +55,16 @@ export const undoGuards: readonly Guard[] = [
     caughtBy: { file: ofUndo, test: 'never deletes a Kubernetes object' },
   },
   {
+    id: 'S39-live-lease',
+    rule: 'S39',
+    guard: 'a key is taken from a live lease only if it is named',
+    prevents: 'A lock goes back to its old holder, and a working primary is demoted.',
+    file: 'src/cluster/restore-keys/key-verdict.ts',
+    find: '!keepsLease && !selector.isNamed(key)',
+    without: 'keepsLease && !keepsLease',
+    caughtBy: { file: ofUndo, test: 'stays with its live lease' },
+  },
+  {
     id: 'S39-undated-writes',
     rule: 'S39',
     guard: 'writes that reached the backup late are not grouped',

@@ -1,3 +1,4 @@
+import { isKubernetesKey } from '../../adapters/kubernetes/undo-rules.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import {
   isWritten,
@@ -101,7 +102,7 @@ export async function applyKeys(task: KeyTask, context: KeyRun): Promise<number>
   if (!isDryRun && planned.length > 0)
     await confirmAndWrite({ groups, options, asksAfter }, task, context);
   const refused = rows.filter(({ verdict }) => verdict.action === 'refuse');
-  const epilogue = task.epilogue?.(groups.flat());
+  const epilogue = reloadAdvice(groups.flat(), options) + (task.epilogue?.(groups.flat()) ?? '');
   if (isJson) {
     await print(renderJson({ ...task.fields, dryRun: isDryRun }, rows), context);
     if (epilogue) terminal.err(epilogue);
@@ -118,6 +119,13 @@ export async function applyKeys(task: KeyTask, context: KeyRun): Promise<number>
   }
   if (refused.length === 0) return 0;
   throw incompleteError(refused, task, context);
+}
+
+/** Kubernetes watches its keys, but other applications may read theirs only when they start. */
+function reloadAdvice(keys: readonly PlannedKey[], { selector }: RestoreOptions): string {
+  if (keys.every(({ key, writtenAt }) => !writtenAt || isKubernetesKey(key, selector.root)))
+    return '';
+  return 'If an application does not watch these keys, reload it now, or it may overwrite them from its cache.\n';
 }
 
 export function listsAllKeys(invocation: Invocation): boolean {

@@ -20,6 +20,7 @@ const skipTexts: Readonly<Record<SkipReason, string>> = {
   reserved: 'e2d never restores its own keys',
   terminating: 'already marked for deletion at the restore point',
   exists: 'the cluster has a different value (to replace it, pass --overwrite)',
+  held: 'a client holds the key with a live lease, so it may be a lock',
   'lease-expired': 'the lease has expired (to restore without a lease, pass --include-expired)',
 };
 

@@ -1,6 +1,5 @@
 import { maxOperations } from '../../adapters/etcd/client/raw-keys.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
-import { keyNamed } from '../../cluster/backup/key-history/key-names.ts';
 import { inBatches } from '../../cluster/restore-keys/in-batches.ts';
 import { isWritten, type PlannedKey } from '../../cluster/restore-keys/key-plan.ts';
 import { printableKey, type Selector } from '../../cluster/restore-keys/selector.ts';
@@ -29,8 +28,7 @@ export async function revert(
   const { invocation, progress } = context;
   const { root } = given;
   // What Kubernetes recreates, such as the pods of a Deployment, counts only if it is named.
-  const named = new Set(given.selection.names.map(keyNamed));
-  const selector = { ...given, isExplicit: (key: string) => named.has(key) };
+  const selector = { ...given, isExplicit: given.isNamed };
   const read = await progress.during('Reading', async () => {
     const backup = await awaitLaterChanges(
       selector,
@@ -46,12 +44,12 @@ export async function revert(
     const { deletions, routine } = await findNearbyWrites(action, root, backup);
     const writes = [...deletions, ...action.writes].sort((a, b) => a.revision - b.revision);
     const source = await readUndoSource({ writes, endMs: action.endMs }, selector, backup);
-    const locks = releasedLocks(action, source).filter(({ key }) => !named.has(key));
+    const locks = releasedLocks(action, source).filter(({ key }) => !given.isNamed(key));
     for (const { key } of locks) source.values.delete(key);
     const recreated = recreatedKeys(writes, routine);
     for (const [key, revision] of recreated) {
       const isDuringAction = revision < (writes.at(-1)?.revision ?? 0);
-      if (isDuringAction && !named.has(key) && !isOn('overwrite', invocation))
+      if (isDuringAction && !given.isNamed(key) && !isOn('overwrite', invocation))
         source.values.delete(key);
     }
     // A key is listed either in the plan or as left out.
@@ -89,7 +87,7 @@ export async function revert(
       return [...diffs, ...routine.render(listsAllKeys(invocation))];
     },
     summary: (count) => `Reverted ${countOf(count, 'key')}`,
-    epilogue: (keys) => describeWayBack(keys, root, invocation),
+    epilogue: (keys) => describeWayBack(keys, given, invocation),
   };
   return applyKeys(task, context);
 }
@@ -104,7 +102,7 @@ function describeRoutine(
   const period = `${Math.min(from, first) - 1}..${Math.max(to, last)}`;
   const text =
     ': writes to keys that have a lease or change often count as routine. To undo these ' +
-    `writes too, pass the period ${period} instead of the ID, with --prefix or --key.`;
+    `writes too, pass the period ${period} instead of the ID, with --prefix.`;
   return {
     json: rows.length === 0 ? null : { period, keys: rows.map(({ key }) => keyAsJson(key)) },
     render: (listsAll: boolean) => section('not undone', text, rows, listsAll),

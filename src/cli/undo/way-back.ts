@@ -1,7 +1,7 @@
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import type { PlannedKey } from '../../cluster/restore-keys/key-plan.ts';
 import { mayBelongToKubernetes } from '../../cluster/restore-keys/key-verdict.ts';
-import { printableKey } from '../../cluster/restore-keys/selector.ts';
+import { printableKey, type Selector } from '../../cluster/restore-keys/selector.ts';
 import { commonPrefix } from '../../cluster/restore-keys/undo/classify-writes.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
@@ -23,7 +23,7 @@ const droppedFlags = [
  */
 export function describeWayBack(
   planned: readonly PlannedKey[],
-  root: string,
+  { root, isNamed }: Selector,
   invocation: Invocation,
 ): string {
   const written = planned.filter(({ writtenAt }) => writtenAt !== undefined);
@@ -38,6 +38,10 @@ export function describeWayBack(
   if (prefixes.size > maxPrefixes)
     prefixes = new Set([...prefixes].map((prefix) => prefix.slice(0, 1)));
   const flags = [...prefixes].map((prefix) => `--prefix ${shellQuote(printableKey(prefix))}`);
+  // S39: only a key that is named is taken from its lease again.
+  const leased = written.filter(({ key, leaseId }) => leaseId !== undefined && isNamed(key));
+  if (leased.length <= maxPrefixes)
+    flags.push(...leased.map(({ key }) => `--key ${shellQuote(printableKey(key))}`));
   if (written.some(({ verdict }) => verdict.action === 'create')) flags.push('--delete-created');
   const args = [`${first - 1}..${last}`];
   const command = commandLineWith(flags.join(' '), { ...invocation, args }, droppedFlags);

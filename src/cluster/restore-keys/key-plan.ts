@@ -12,6 +12,7 @@ export type SkipReason =
   | 'reserved'
   | 'unchanged'
   | 'exists'
+  | 'held'
   | 'lease-expired'
   | 'recreated'
   | 'created'

@@ -42,9 +42,24 @@ export async function verdictOf(
     outcome === undefined
       ? checkRestore(compared, found?.value, options)
       : await checkUndo(compared, found, outcome, options);
+  if (obstacle !== skip('unchanged') && isHeld(compared, found, options)) return skip('held');
   if (obstacle !== null) return obstacle;
   if (stored.leaseId !== leaseId && !options.includeExpired) return skip('lease-expired');
   return live === undefined ? create : (checkAmbiguity(live, options) ?? overwriteLive);
+}
+
+/**
+ * S39: tells whether the write would take a key away from a live lease. That key may be a lock, whose
+ * holder would lose it. etcd deletes a key with its lease, so the lease of a live key is live too.
+ */
+function isHeld(
+  { key, stored }: Compared,
+  found: LiveValue | undefined,
+  { selector, outcomes }: RestoreOptions,
+): boolean {
+  if (found?.leaseId === undefined || isKubernetesKey(key, selector.root)) return false;
+  const keepsLease = found.leaseId === stored.leaseId && !outcomes?.get(key)?.isCreated;
+  return !keepsLease && !selector.isNamed(key);
 }
 
 /**

@@ -12,6 +12,8 @@ export interface Selector {
   matches(key: string): boolean;
   /** True if a name or a prefix selects the key, and not only its namespace. */
   isExplicit(key: string): boolean;
+  /** True if the operator gave the whole key. */
+  isNamed(key: string): boolean;
 }
 
 export function selectorOf({
@@ -32,6 +34,7 @@ export function selectorOf({
     namespace,
     root,
     isExplicit,
+    isNamed: matcherOf({ names, prefixes: [], component: null }),
     matches: (key) =>
       isExplicit(key) || (namespace !== null && isInNamespace(key, namespace, root)),
   };

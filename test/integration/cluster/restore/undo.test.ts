@@ -137,7 +137,11 @@ test('S39: a created key that a client has registered again is not deleted', asy
   const [key, value] = [Buffer.from('/services/a'), Buffer.from('address')];
   await etcd.kv.put({ key, value, lease });
   const period = [`${created - 1}..${created}`, '--prefix', '/services/'];
-  expect(await undo(...period, '--delete-created', '--yes')).toMatchObject({ exit: 1 });
+  expect(await undo(...period, '--delete-created', '--yes')).toMatchObject({
+    out: 'Reverted 0 keys, and skipped 1.\n',
+  });
+  const named = [...period, '--key', '/services/a', '--delete-created', '--yes'];
+  expect(await undo(...named)).toMatchObject({ exit: 1 });
   expect(await valuesOf('/services/')).toEqual({ '/services/a': 'address' });
 });
 
@@ -149,7 +153,7 @@ test('an undo takes back the removal of a lease, and the addition of one', async
   const from = await put('/leases/b', 'same');
   await putLeased('/leases/b');
   const to = await put('/leases/a', 'same');
-  const { err } = await undo(`${from}..${to}`, '--prefix', '/leases/', '--yes');
+  const { err } = await undo(`${from}..${to}`, '--key', '/leases/a', '--key', '/leases/b', '--yes');
   const leases = async () =>
     (await etcd.getAll().prefix('/leases/').exec()).kvs.map((pair) => pair.lease);
   expect(await leases()).toEqual([lease, '0']);
@@ -163,6 +167,28 @@ test('an undo takes back the removal of a lease, and the addition of one', async
   await del('/leases/a');
   const expired = ['--key', '/leases/a', '--include-expired', '--overwrite', '--dry-run'];
   expect((await undo(`${from}..${to}`, ...expired)).out).toContain('so it never expires');
+});
+
+test('S39: the settings return, and a lock stays with its new holder unless it is named', async () => {
+  const lock = async (holder: string) => {
+    const { ID: lease } = await etcd.leaseClient.leaseGrant({ TTL: 600 });
+    const [key, value] = [Buffer.from('/db/leader'), Buffer.from(holder)];
+    return Number((await etcd.kv.put({ key, value, lease })).header.revision);
+  };
+  await put('/db/config', 'tuned');
+  const from = await lock('old');
+  await etcd.delete().prefix('/db/').exec();
+  const to = await lock('new');
+  await put('/db/config', 'default');
+  const flags = ['--prefix', '/db/', '--overwrite', '--yes'];
+  const first = await undo(`${from}..${from + 1}`, ...flags);
+  expect(first.err).toMatch(/may be a lock\n {2}\/db\/leader\n.*reload it now/s);
+  await undo(`${from}..${to}`, ...flags, '--delete-created', '--include-expired', '--force');
+  await undo(`${from + 1}..${to}`, ...flags, '--delete-created');
+  await callE2d('snapshot', 'restore-keys', '--at', `${from}`, ...flags, ...local());
+  expect(await valuesOf('/db/')).toEqual({ '/db/config': 'tuned', '/db/leader': 'new' });
+  await undo(`${from}..${to}`, ...flags, '--key', '/db/leader');
+  expect(await valuesOf('/db/')).toEqual({ '/db/config': 'tuned', '/db/leader': 'old' });
 });
 
 test('S39: a plain key has no status to ignore', async () => {

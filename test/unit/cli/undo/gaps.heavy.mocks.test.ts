@@ -91,6 +91,8 @@ test('S39: a key that a routine write creates again during an action is named on
   expect(err).toMatch(/^not undone +1 key: .* 10\.\.13 .*\n {2}\/p\/leased\n/m);
   expect([exit, written]).toEqual([0, { '/p/a': 'good' }]);
   expect((await undo(id, '--overwrite', '--yes')).err).not.toContain('not undone');
+  expect(written).toEqual({ '/p/a': 'good' });
+  await undo(id, '--overwrite', '--key', '/p/leased', '--yes');
   expect(written).toEqual(before);
 });
 
@@ -153,6 +155,8 @@ test('S39: names the busy and leased keys that an ID leaves out, and a period wi
     keys: [{ name: '/p/busy' }, { name: '/p/leased' }],
   });
   await undo('16..20', '--prefix', '/p/', '--yes');
+  expect(written).toEqual({ '/p/a': 'good', '/p/busy': 'good' });
+  await undo('16..20', '--key', '/p/leased', '--yes');
   expect(written).toEqual({ ...before, '/p/busy': 'good' });
 });
 

@@ -5,8 +5,10 @@ import type {
 } from '../../../../machines/backup/change-log-segments.ts';
 import { contentOf } from '../../../../src/adapters/kubernetes/value-content.ts';
 import type { Outcome } from '../../../../src/cluster/restore-keys/key-plan.ts';
+import { verdictOf as verdictOfKey } from '../../../../src/cluster/restore-keys/key-verdict.ts';
 import { refuseCreatedSince } from '../../../../src/cluster/restore-keys/live-changes.ts';
 import type { RestoreContext } from '../../../../src/cluster/restore-keys/request.ts';
+import { selectorOf } from '../../../../src/cluster/restore-keys/selector.ts';
 import { WriteClassifier } from '../../../../src/cluster/restore-keys/undo/classify-writes.ts';
 import { withDependents } from '../../../../src/cluster/restore-keys/undo/dependents.ts';
 import { ActionGrouper } from '../../../../src/cluster/restore-keys/undo/group-actions.ts';
@@ -86,6 +88,19 @@ describe('S39: an undo', () => {
       expect(await verdictOf(key, [null, value, value], options)).toBe('created-object');
     expect(await verdictOf('foo', [null, 'text', 'text'], options)).toBe('created-in-kubernetes');
   });
+});
+
+test('S39: a key stays with its live lease, unless it is named', async () => {
+  const stored = { value: Buffer.from('old'), createRevision: 1, modRevision: 1, version: 1 };
+  const live = { value: Buffer.from('new'), createRevision: '1', modRevision: '2', leaseId: '7' };
+  const verdict = async (leaseId: string | undefined, names: readonly string[] = []) => {
+    const selector = selectorOf({ names, prefixes: ['/'] });
+    const options = { selector, overwrite: true, includeExpired: true, force: true };
+    const compared = { key: '/lock', stored: { ...stored, leaseId }, live, leaseId };
+    return Object.values(await verdictOfKey(compared, live, options)).at(-1);
+  };
+  expect([await verdict('6'), await verdict(undefined)]).toEqual(['held', 'held']);
+  expect([await verdict('7'), await verdict('6', ['/lock'])]).toEqual(['overwrite', 'overwrite']);
 });
 
 test('S39: only what was deleted while its namespace was being deleted comes back with it', () => {
