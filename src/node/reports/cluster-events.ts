@@ -376,34 +376,25 @@ function discardsLiveData(order: OperatorRestoreRequest | null): boolean {
   return order?.kind === 'goBack' || order?.kind === 'rebuild';
 }
 
-/** S35: the chart counts the backup store as unreadable after any failed restore, even this one. */
-export function hasFailedVerification({ fault, storeSentence }: NodeContext): boolean {
-  return fault?.code === 'E2D_SNAPSHOT_DIGEST' && storeSentence === fault.message;
-}
-
 /**
  * Reports when the backup store becomes unreadable, and when it works again. Each failed snapshot
  * has its own log line.
  */
 function backupStoreEvents(): (step: Step) => readonly LogEvent[] {
   let failures = 0;
-  let wasUnreadable = false;
   let isOutageReported = false;
   return ({ event, snapshot: { context } }) => {
     const { store, backup, storeSentence } = context;
     // A failed restore has its own log line, and the backup store is read again afterwards.
     if (event.type === 'store.read' && store === 'unreadable' && !isOutageReported) {
       isOutageReported = true;
-      wasUnreadable = true;
       const message = `cannot read the backup store, so this node waits: ${storeSentence}`;
       return [{ level: 'warn', news: 'store.away', rule: 'S1', sentence: message }];
     }
     const isTaken = failures > 0 && event.type === 'xstate.done.actor.takeSnapshot';
-    const isRead = wasUnreadable && !['unreadable', 'unread', 'none'].includes(store);
+    const isRead = isOutageReported && !['unreadable', 'unread', 'none'].includes(store);
     failures = backup.failures;
     isOutageReported &&= !isRead;
-    wasUnreadable =
-      (store === 'unreadable' && !hasFailedVerification(context)) || (wasUnreadable && !isRead);
     if (!isTaken && !isRead) return [];
     const message = isTaken ? 'snapshots are working again' : 'the backup store is readable again';
     return [{ level: 'warn', news: 'store.back', sentence: message }];

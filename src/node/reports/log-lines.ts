@@ -17,7 +17,7 @@ import { platformOf, say } from '../../base/errors/say.ts';
 import type { Log } from '../../base/log/create-log.ts';
 import type { DriverEntry } from '../../cluster/shared/effects.ts';
 import type { LogEvent } from '../../cluster/shared/log-events.ts';
-import { clusterEventReporter, hasFailedVerification } from './cluster-events.ts';
+import { clusterEventReporter } from './cluster-events.ts';
 import { describeFailedEffect } from './failed-effect.ts';
 import { serviceEvents } from './service-events.ts';
 import { stuck } from './waiting-for.ts';
@@ -264,8 +264,10 @@ function describeMembers(members: readonly Member[]): string {
   return `Voters: ${names(false)}. Learners: ${names(true) || 'none'}.`;
 }
 
-/** The failed restore has its own log line, with the right remedy. */
-function isAwaitingRetry(context: NodeContext): boolean {
-  const { decision } = context;
-  return decision?.kind === 'wait' && decision.rule === 'S1' && hasFailedVerification(context);
+/**
+ * The chart counts the backup store as unreadable after any failed restore, whatever the cause. The
+ * failure has its own log line, with the right remedy.
+ */
+function isAwaitingRetry({ decision, fault, storeSentence }: NodeContext): boolean {
+  return decision?.kind === 'wait' && decision.rule === 'S1' && storeSentence === fault?.message;
 }

@@ -216,6 +216,22 @@ test('S35: a restore that keeps failing verification is not logged as an outage'
   expect(lines).toEqual([expect.stringContaining('Cannot choose a backup')]);
 });
 
+test('a restore that fails on a small disk does not log that the backup store is back', () => {
+  const { lines, note } = captureLog();
+  const run = new ChartRun(settings('a', { requiredSize: 1 }));
+  const alone = identity('a', { requiredSize: 1 });
+  const reading = { fact: 'snapshot', sentence: 'the store holds a snapshot' } as const;
+  const silent = { type: 'cluster.surveyed', atMs: 0, answer: { kind: 'silent' } } as const;
+  note(run.done('prepare', prepared({ identity: alone, store: 'snapshot' })).send(silent));
+  lines.length = 0;
+  for (let attempt = 0; attempt < 2; attempt += 1) {
+    note(run.fails('chooseSnapshot', 'E2D_DISK_FULL'));
+    note(run.elapse('restoreRetry').send(silent));
+    note(run.send({ type: 'store.read', atMs: 0, reading }));
+  }
+  expect(lines).toEqual([expect.stringContaining('Cannot choose a backup')]);
+});
+
 test('the removal of a surplus voter that never started is not blamed on an operator', () => {
   const { lines, note } = captureLog();
   const members = ['a', 'b', 'c'].map((name) => member(name));
