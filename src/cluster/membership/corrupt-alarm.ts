@@ -9,6 +9,7 @@ import {
 import { joinWithAnd } from '../../../machines/phrases.ts';
 import { healthyVoters, leaderStatus, memberName } from '../../../machines/quorum.ts';
 import type { CallOptions, EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
+import { readClusterRecord } from '../../adapters/etcd/e2d-keys/cluster-record.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { compareData, type HashingDeps } from './compare-data.ts';
 import { findWrongMember } from './compare-members.ts';
@@ -45,6 +46,23 @@ export async function mustDisarmForReplace(
 /** Disarms the alarm. etcd may raise it again at each check until the member has left. */
 export async function disarmCorruptAlarm(etcd: EtcdEndpoint, bounds: CallOptions): Promise<void> {
   for (const alarm of await corruptAlarms(etcd, bounds)) await etcd.disarm(alarm, bounds);
+}
+
+/**
+ * Disarms the alarms that a restored cluster has from its snapshot. All members now have the same
+ * data. This goes through Raft, so it is safe whichever release built each member's database.
+ */
+export async function disarmRestoredAlarms(
+  etcd: EtcdEndpoint,
+  lineage: string,
+  bounds: CallOptions,
+): Promise<void> {
+  const alarms = await corruptAlarms(etcd, bounds);
+  // An alarm that was raised after the new lineage's record is about this cluster.
+  if (alarms.length === 0 || (await readClusterRecord(etcd, bounds))?.lineage === lineage) return;
+  const { members } = await etcd.memberList(bounds);
+  for (const alarm of alarms)
+    if (!members.some(({ id }) => id === alarm.memberId)) await etcd.disarm(alarm, bounds);
 }
 
 async function corruptAlarms(etcd: EtcdEndpoint, bounds: CallOptions) {

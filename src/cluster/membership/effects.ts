@@ -13,6 +13,7 @@ import { toErrorInfo } from '../shared/to-error-data.ts';
 import { enableInitialAuth } from '../users/initial-auth.ts';
 import { changeMembership, replaceMember } from './change-membership.ts';
 import { concludeSize } from './complete-requests.ts';
+import { disarmRestoredAlarms } from './corrupt-alarm.ts';
 import type { MembershipResources } from './host.ts';
 import { learnerRefusal, readJoinConditions } from './join-check.ts';
 import { leaveCluster } from './leave-cluster.ts';
@@ -46,6 +47,7 @@ export function membershipEffects(resources: MembershipResources) {
       return null;
     },
     recordCluster: async ({ record, restored }, signal) => {
+      if (restored !== null) await disarmRestoredAlarms(localEtcd, record.lineage, { signal });
       if (resources.config.login?.isInitial) {
         await enableInitialAuth(resources, restored, signal);
       }

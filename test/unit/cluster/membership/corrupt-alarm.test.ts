@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest';
-import { mustDisarmForReplace } from '../../../../src/cluster/membership/corrupt-alarm.ts';
+import {
+  disarmRestoredAlarms,
+  mustDisarmForReplace,
+} from '../../../../src/cluster/membership/corrupt-alarm.ts';
 import { clientUrlOf, member, status } from '../../../support/builders.ts';
 import { scriptedEndpoint, scriptedPool } from '../../adapters/etcd/scripted-endpoint.ts';
 
@@ -39,4 +42,22 @@ test.each([
   const { remedy } = await replace(hashes, isDespite).catch((error) => error);
   expect(remedy).toContain('members-have-different-data.md');
   expect(remedy).not.toContain('node replace');
+});
+
+test.each([
+  ['before the new record', 'old', ['gone', '0']],
+  ['after it', 'new', []],
+])('a restored cluster disarms only inherited alarms: %s', async (_, lineage, expected) => {
+  const disarmed: string[] = [];
+  const ids = ['gone', '0', member('a').id];
+  const alarms = ids.map((memberId) => ({ memberId, kind: 'corrupt' }));
+  const value = JSON.stringify({ lineage, requiredSize: 1 });
+  const etcd = scriptedEndpoint(clientUrlOf('a'), {
+    status: async () => ({ ...status('a'), alarms }),
+    get: async (key) => ({ key, value, createRevision: '2', modRevision: '2' }),
+    memberList: async () => ({ clusterId: 'c1', members: [member('a')] }),
+    disarm: async ({ memberId }) => void disarmed.push(memberId),
+  });
+  await disarmRestoredAlarms(etcd, 'new', {});
+  expect(disarmed).toEqual(expected);
 });
