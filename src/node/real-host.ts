@@ -57,7 +57,8 @@ export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
   const own = () => endpoints.at(config.urls.clientAdvertise);
   const disk = realDiskHost(config, { ...deps, ...diskParts, chosen: selector });
   const onProgress = (message: string) => log.info(message);
-  const staging = new RestoreStaging({ dataDir, clock, binaries, onProgress });
+  const etcdArgs = config.etcd.extraArgs;
+  const staging = new RestoreStaging({ dataDir, clock, binaries, etcdArgs, onProgress });
   const backup = config.snapshots && (await import('./backup-code.ts'));
   const runs = backup && new backup.LocalRuns(config.urls.clientAdvertise, newRunId);
   const snapshots: StoreManager | null =

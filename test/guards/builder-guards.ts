@@ -91,4 +91,17 @@ export const builderGuards: readonly Guard[] = [
       test: 'a replay must not change the keys of the snapshot',
     },
   },
+  {
+    id: 'S4-quota-same-history',
+    rule: 'S4',
+    guard: 'several members without a bump keep the history that they built',
+    prevents: 'etcd takes different compactions of its members for corruption.',
+    file: 'src/cluster/restore/staging.ts',
+    find: 'jumps !== 0 || plan.members.length === 1',
+    without: 'true',
+    caughtBy: {
+      file: 'test/integration/cluster/restore/staging.test.ts',
+      test: 'no bump and several members',
+    },
+  },
 ];

@@ -149,6 +149,7 @@ export class ManualRestore {
       dataDir: config.dataDir,
       clock,
       binaries: async () => binaries,
+      etcdArgs: config.etcd.extraArgs,
     });
   }
 

@@ -43,6 +43,8 @@ export interface StagingDeps {
   readonly clock: Clock;
   /** Returns the current etcd binaries, or those of the given version. */
   readonly binaries: (signal: AbortSignal, version?: string) => Promise<EtcdBinaries>;
+  /** The node's own arguments for etcd, which may set its quota. */
+  readonly etcdArgs?: readonly string[];
   readonly onProgress?: (message: string) => void;
 }
 
@@ -184,6 +186,8 @@ export class RestoreStaging {
       bumpRevision: jumps === 0 ? null : revisionJump * jumps,
       signal,
     });
+    // S4: a bump hides all history. Without one, etcd takes different compactions for corruption.
+    if (jumps !== 0 || plan.members.length === 1) await this.#fitQuota(partialDir, signal);
     await verifyRestoredDataDir(partialDir);
     const verified = this.#contents.get(sha256)?.verifiedRevision;
     if (verified) await writeFileAtomically(join(partialDir, verifiedFile), `${verified}\n`);
@@ -192,6 +196,17 @@ export class RestoreStaging {
     // Keep the content if possible: one late gossip reply cancels a plan, and the next plan needs
     // it again. It is removed only to free space for an etcd that still writes to this disk.
     if (replaces !== undefined) await this.#removeContent(sha256);
+  }
+
+  async #fitQuota(dataDir: string, signal: AbortSignal): Promise<void> {
+    const { fitQuota } = await import('./fit-quota.ts');
+    await fitQuota({
+      file: join(dataDir, 'member', 'snap', 'db'),
+      workDir: this.directory,
+      etcdArgs: this.#deps.etcdArgs ?? [],
+      binaries: () => this.binaries(signal),
+      signal,
+    });
   }
 
   hasStaged(plan: BootstrapPlan): Promise<boolean> {

@@ -2,6 +2,8 @@ import { option } from '../../../../machines/advice/wording.ts';
 import type { EtcdSettings } from '../../../../machines/desired-state.ts';
 import { flagsOfEnvironment, parseExtraArguments } from '../../../base/config/extra-arguments.ts';
 import { say } from '../../../base/errors/say.ts';
+import { defaultQuotaBytes } from './default-flags.ts';
+import { etcdDefaults } from './effective-settings.ts';
 
 /** See `EtcdArgumentsInput`. */
 interface ExtraEtcdOptions {
@@ -30,6 +32,14 @@ export function withClusterSettings(
     extraArgs: [...local.extraArgs, ...sharedArgs],
     passEnv: local.passEnv.filter((name) => !isShared(name)),
   };
+}
+
+/** Returns the quota of the etcd that e2d starts with these arguments and cluster-wide settings. */
+export function quotaOf(extraArgs: readonly string[], shared?: EtcdSettings['flags']): number {
+  const effective = withClusterSettings({ extraArgs, passEnv: [] }, shared).extraArgs;
+  const quota = quotaIn([`--${quotaFlag}=${defaultQuotaBytes}`, ...effective]);
+  if (quota < 0) return Number.POSITIVE_INFINITY;
+  return quota || Number(etcdDefaults('3.5').get(quotaFlag));
 }
 
 function quotaIn(args: readonly string[]): number {

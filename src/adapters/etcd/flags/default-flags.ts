@@ -30,6 +30,8 @@ function inAllVersions(flag: string): readonly FlagSpelling[] {
   return [{ since: '3.4.0', flag }];
 }
 
+export const defaultQuotaBytes = 8 * 1024 ** 3;
+
 export const defaultFlags: readonly DefaultFlag[] = [
   {
     value: 'periodic',
@@ -44,7 +46,7 @@ export const defaultFlags: readonly DefaultFlag[] = [
       'watchers and backups catch up after a typical interruption.',
   },
   {
-    value: String(8 * 1024 ** 3),
+    value: String(defaultQuotaBytes),
     spellings: inAllVersions('quota-backend-bytes'),
     why:
       '8 GiB is the largest size that etcd recommends. Its default of 2 GiB makes busy ' +

@@ -25,12 +25,14 @@ export interface Rewrite {
   readonly compactTo: number;
   /** S5: raises the revision to this one and marks it compacted, as `etcdutl` would. */
   readonly bumpTo?: number | undefined;
+  readonly keepsAlarms?: boolean | undefined;
   readonly signal: AbortSignal;
 }
 
 /**
- * Writes a compacted and defragmented copy of a database, without its alarms. Buckets that e2d does
- * not know are copied unchanged. Returns the number of records. Rejects with `InvalidDatabase`.
+ * Writes a compacted and defragmented copy of a database, by default without its alarms. Buckets
+ * that e2d does not know are copied unchanged. Returns the number of records. Rejects with
+ * `InvalidDatabase`.
  */
 export async function rewriteDatabase(request: Rewrite): Promise<number> {
   const { file, directory, added, bumpTo, signal } = request;
@@ -44,7 +46,8 @@ export async function rewriteDatabase(request: Rewrite): Promise<number> {
   await BoltSource.read(file, signal, (source) =>
     BoltWriter.write(result, source.pageSize, async (writer) => {
       const write = async (name: string, bucket: Buffer) => {
-        if (name !== 'key' && name !== 'alarm') return source.copy(bucket, writer, puts.get(name));
+        const isCleared = name === 'alarm' && !request.keepsAlarms;
+        if (name !== 'key' && !isCleared) return source.copy(bucket, writer, puts.get(name));
         const tree = new TreeWriter(writer);
         if (name === 'key')
           records = await addRecords(source, { writer, tree }, { ...request, compactTo });

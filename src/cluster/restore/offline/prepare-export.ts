@@ -23,6 +23,7 @@ export interface ExportRequest {
   readonly binaries: () => Promise<EtcdBinaries>;
   /** S5: the revision to raise the database to. */
   readonly bumpTo: number | undefined;
+  readonly keepsAlarms?: boolean;
   /** The digest of the file's last revision, if the caller has just computed it. */
   readonly digest?: string | undefined;
   /** Called after each pass over the data, with the share of the work that is done. */
@@ -44,7 +45,7 @@ export async function prepareExport(request: ExportRequest): Promise<void> {
     if (await isKnownStorage(file)) {
       const index = await RecordIndex.of(file, signal);
       request.onProgress?.(1 / 3);
-      await rewriteDatabase({ file, directory, index, compactTo: revision, bumpTo, signal });
+      await rewriteDatabase({ ...request, directory, index, compactTo: revision });
     } else await rewriteWithEtcd(request, directory);
   } finally {
     await rm(directory, { recursive: true, force: true });
