@@ -1,4 +1,6 @@
+import { existsSync } from 'node:fs';
 import { cac } from 'cac';
+import { backupService } from '../base/config/backup-service.ts';
 import { isInContainer } from '../base/config/container.ts';
 import { toggle } from '../base/config/kinds.ts';
 import { didYouMean } from '../base/config/suggest.ts';
@@ -74,9 +76,14 @@ async function runCommand(
     const implied = await impliedFlags(command, parsed, process.env);
     parsed = parseInvocation(command, [...implied, ...given]);
   }
-  const { flags, args } = parsed;
+  const { args } = parsed;
+  let { flags } = parsed;
   if (flags.given.some(({ option, text }) => option === 'help' && toggle.parse(text) !== false)) {
     return showHelp(command.words, terminal);
+  }
+  if (existsSync(backupService.configDir)) {
+    const { useBackupService } = await import('./backup/service-settings.ts');
+    flags = await useBackupService({ command, flags });
   }
   const { run } = await command.load();
   const called = { command, commands, flags, argument: args[0], args };

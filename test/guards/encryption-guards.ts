@@ -192,4 +192,17 @@ export const encryptionGuards: readonly Guard[] = [
     without: 'encrypts: false',
     caughtBy: restoreTest('forged snapshots expire no others'),
   },
+  {
+    id: 'S34-setup-keeps-key',
+    rule: 'S34',
+    guard: 'the setup of the backup service never replaces a key',
+    prevents: 'Existing backups can no longer be decrypted.',
+    file: 'src/cli/backup/set-up-service.ts',
+    find: 'if (isOtherKey) {',
+    without: 'if (false) {',
+    caughtBy: {
+      file: 'test/integration/cluster/backup/false-health.test.ts',
+      test: 'with another key is unhealthy',
+    },
+  },
 ];

@@ -93,4 +93,14 @@ export const gateGuards: readonly Guard[] = [
       test: 'S24: members are reported as unknown once they are no longer probed',
     },
   },
+  {
+    id: 'S22-service-of-other-etcd',
+    rule: 'S22',
+    guard: 'a command that names another etcd gets no settings of the backup service',
+    prevents: 'Keys from the backup of one cluster are written to another.',
+    file: 'src/cli/backup/service-settings.ts',
+    find: "!isAmong(flag('etcd-endpoints'), variables['ETCDCTL_ENDPOINTS'])",
+    without: 'false',
+    caughtBy: { file: 'test/unit/cli/backup/service-settings.test.ts', test: 'gets none of them' },
+  },
 ];

@@ -88,6 +88,9 @@ export default async function isolate(): Promise<(() => void) | undefined> {
   if (existsSync('/etc/e2d.yaml')) {
     throw new Error('/etc/e2d.yaml exists. Run the tests on a machine that is not an e2d node.');
   }
+  if (existsSync('/etc/e2d-backup')) {
+    throw new Error('/etc/e2d-backup exists. Run the tests on a machine without that service.');
+  }
   const requests = new Set<string>();
   const mock = createServer(({ method, url }, response) => {
     if (url === '/requests') return void response.end(JSON.stringify([...requests]));

@@ -26,7 +26,9 @@ export function readerOf({ commands, flags: { given } }: Caller, env: Environmen
   const isRemote = given.some(({ option }) => option === 'endpoint');
   const selectors = [...nodeSelectorOptions, ...(isRemote ? Object.keys(remoteFlags) : [])];
   const flags = new Map(
-    given.filter(({ option }) => selectors.includes(option)).map((one) => [one.option, one.text]),
+    given
+      .filter(({ option, isImplied }) => selectors.includes(option) && !isImplied)
+      .map((one) => [one.option, one.text]),
   );
   // Every command reads the default config file automatically.
   if (flags.size === 1 && flags.get('config') === defaultConfigFile) flags.clear();

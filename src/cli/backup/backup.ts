@@ -20,13 +20,16 @@ import { addNodeFlags } from '../advice/node-flags.ts';
 import type { Invocation } from '../command.ts';
 import { etcdSearch } from '../etcd/search.ts';
 import { forceExitAfterLinger } from '../force-exit.ts';
-import { helpOf, usageError } from '../own-flags.ts';
+import { helpOf, isOn, usageError } from '../own-flags.ts';
 import { listenForStop } from '../stop-signals.ts';
 import { externalEtcdOf } from './external-etcd.ts';
 import { listenerInPod } from './pod-addresses.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
-  const { config, credentials, logging } = await loadBackupConfig(invocation);
+  const { config, logging, ...settings } = await loadBackupConfig(invocation);
+  if (isOn('setup', invocation))
+    return (await import('./set-up-service.ts')).setUpService(invocation, settings);
+  const { credentials } = settings.etcd;
   // The state dir and a file:// backup store hold all keys of the cluster.
   process.umask(0o077);
   const complete = (text: string) => addNodeFlags(text, invocation);
@@ -49,7 +52,7 @@ export async function run(invocation: Invocation): Promise<number> {
 }
 
 /** Ignores the machine's default config file, which describes a node. */
-async function loadBackupConfig(invocation: Invocation) {
+export async function loadBackupConfig(invocation: Invocation) {
   const { command, flags } = invocation;
   const help = helpOf(command);
   const environment = realHostEnvironment();
@@ -57,10 +60,8 @@ async function loadBackupConfig(invocation: Invocation) {
   refuseAsOf(values['snapshot-backup-url']);
   const runtimeProblem = codeGenerationProblem();
   if (runtimeProblem !== null) throw usageError(runtimeProblem.problem, invocation);
-  const { urls, files, options, clientCertFile, credentials } = externalEtcdOf(invocation, {
-    values,
-    environment,
-  });
+  const etcd = externalEtcdOf(invocation, { values, environment });
+  const { urls, files, options, clientCertFile, credentials } = etcd;
   if (values['snapshot-backup-url'] === undefined) {
     throw usageError('--snapshot-backup-url is required.', invocation);
   }
@@ -88,7 +89,7 @@ async function loadBackupConfig(invocation: Invocation) {
     http,
     snapshots,
   };
-  return { config, credentials, logging: loggingOf(values, environment) };
+  return { config, etcd, snapshots, environment, logging: loggingOf(values, environment) };
 }
 
 /** A restore test uses the cluster's minor version, unless the operator has chosen an etcd. */

@@ -1,3 +1,4 @@
+import { toggle } from '../../base/config/kinds.ts';
 import { option } from '../../base/config/option.ts';
 import type { Command } from '../command.ts';
 import { decryptionKeyFlags, etcdBinaries, pick, reword, store } from '../common-flags.ts';
@@ -10,6 +11,9 @@ export const backupCommand: Command = {
     'etcd-endpoints': option(endpointList, {
       help: 'client URLs of the cluster',
       defaultNote: '$ETCDCTL_ENDPOINTS',
+    }),
+    setup: option(toggle, {
+      help: 'save these settings and an encryption key for the e2d-backup service, and exit',
     }),
     ...reword({
       'state-dir': {

@@ -5,6 +5,7 @@ import {
   socketTls,
 } from '../../adapters/etcd/client/connection.ts';
 import { readTlsFile } from '../../adapters/x509/read-tls-file.ts';
+import { backupService } from '../../base/config/backup-service.ts';
 import { throwOnConfigProblems } from '../../base/config/bad-config.ts';
 import { decideLogin } from '../../base/config/etcd-login.ts';
 import type { EtcdLogin } from '../../base/config/node-config.ts';
@@ -37,7 +38,7 @@ type Settings = Pick<Session, 'values' | 'environment'>;
 
 /**
  * Reads `--etcd-endpoints` and the credentials. etcdctl's variables fill in what e2d's own options
- * leave open. Only this function reads them, so they never redirect any other command.
+ * leave open. Only this file reads them, so they never redirect any other command.
  */
 export function externalEtcdOf(invocation: Invocation, settings: Settings): ExternalEtcd {
   const { values, environment } = settings;
@@ -76,6 +77,11 @@ export function externalEtcdOf(invocation: Invocation, settings: Settings): Exte
       !login.password && { 'etcd-user': login.user, 'etcd-password-file': login.passwordFile }),
   };
   return { urls, files, options, clientCertFile: certificate || null, credentials };
+}
+
+/** A command about the e2d-backup service has its variables, even while it is stopped. */
+export function endpointsOfService(stateDir: string, { env }: Settings['environment']) {
+  return stateDir === backupService.stateDir ? env['ETCDCTL_ENDPOINTS']?.split(',') : undefined;
 }
 
 const callTimeoutMs = 5_000;

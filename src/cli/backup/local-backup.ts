@@ -6,6 +6,7 @@ import { askLocalStatus, controlAddressOf } from '../client/ask-reports.ts';
 import { askNode } from '../client/control-client.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag, helpOf, namesExternalEtcd } from '../own-flags.ts';
+import { endpointsOfService } from './external-etcd.ts';
 
 const timeoutMs = 5_000;
 /** Each group is taken whole or not at all, so that a certificate never gets another's key. */
@@ -30,11 +31,13 @@ export async function withLocalBackup(invocation: Invocation): Promise<Invocatio
   const values = await loadValues(request, environment);
   const { stateDir } = resolvePaths(values, environment);
   // If a node refuses to answer, the command reports that when it needs the node.
-  const endpoints = (await askLocalStatus(stateDir).catch(() => null))?.backupOnly?.endpoints;
+  const running = (await askLocalStatus(stateDir).catch(() => null))?.backupOnly;
+  const endpoints = running?.endpoints ?? endpointsOfService(stateDir, environment);
   if (endpoints === undefined) return invocation;
   const named = (commandFlag('etcd-endpoints', invocation) as string | undefined)?.split(',') ?? [];
   if (!named.every((url) => endpoints.map(addressOf).includes(addressOf(url)))) return invocation;
-  const answer = await askNode(controlAddressOf(stateDir), { method: 'store' }, { timeoutMs });
+  const answer =
+    running && (await askNode(controlAddressOf(stateDir), { method: 'store' }, { timeoutMs }));
   const { etcdOptions = {} } = storeSchema.safeParse(answer).data ?? {};
   const credentials = credentialGroups
     .filter(({ options }) => options.every((name) => values[name] === undefined))

@@ -1,6 +1,7 @@
+import { backupService } from '../../base/config/backup-service.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { isKnownToExist } from '../../base/files/exists.ts';
-import { isBackupStateDir, serviceStateDir } from '../../node/backup-only/state-dir.ts';
+import { isBackupStateDir } from '../../node/backup-only/state-dir.ts';
 
 /**
  * Returns the error for a state directory without a running `e2d backup`, or null if the directory
@@ -9,7 +10,7 @@ import { isBackupStateDir, serviceStateDir } from '../../node/backup-only/state-
 export async function backupNotRunningError(
   stateDir: string,
   cause: unknown,
-  serviceDir = serviceStateDir,
+  serviceDir = backupService.stateDir,
 ): Promise<E2dError | null> {
   const code = 'E2D_NOT_RUNNING';
   if (await isBackupStateDir(stateDir)) {

@@ -26,7 +26,9 @@ import { saveToFile } from '../../cluster/backup/snapshots/save-to-file.ts';
 import type { SaveProgress } from '../../cluster/backup/snapshots/snapshot-source.ts';
 import { takeAndUploadSnapshot } from '../../cluster/backup/snapshots/take-and-upload-snapshot.ts';
 import type { EtcdCluster } from '../../cluster/membership/transfer-leadership.ts';
+import { isBackupStateDir } from '../../node/backup-only/state-dir.ts';
 import { askSave, type SavedSnapshot } from '../backup/ask-save.ts';
+import { backupNotRunningError } from '../backup/not-running.ts';
 import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { withOwnCluster } from '../etcd/own-cluster.ts';
@@ -65,11 +67,19 @@ export async function run(invocation: Invocation): Promise<number> {
 }
 
 /** Returns the state dir if an `e2d backup` runs there, and the command names no other etcd. */
-async function stateDirOfBackup({ invocation, session }: SaveContext): Promise<string | null> {
+async function stateDirOfBackup(context: SaveContext): Promise<string | null> {
+  const { invocation, session, wanted } = context;
   const addresses = ['host', 'client-addr', 'endpoint'];
   if (invocation.flags.given.some(({ option }) => addresses.includes(option))) return null;
   const { stateDir } = resolvePaths(session.values, session.environment);
-  return (await askLocalStatus(stateDir))?.backupOnly ? stateDir : null;
+  const report = await askLocalStatus(stateDir);
+  if (
+    report === null &&
+    (wanted.to ?? wanted.output) === undefined &&
+    (await isBackupStateDir(stateDir))
+  )
+    throw await backupNotRunningError(stateDir, undefined);
+  return report?.backupOnly ? stateDir : null;
 }
 
 /** The running process has the credentials, and is the only writer of its lineage (S26). */

@@ -19,8 +19,12 @@ import type { ReadDatabase, Source, SourceContext } from './source.ts';
 /** A mistyped file name must not be looked up in the backup store. */
 const looksLikePath = /\/|^\.|\.(db|gz|backup|snap)$/;
 
-export async function run(invocation: Invocation): Promise<number> {
-  refuseBadFlags(invocation);
+export async function run(given: Invocation): Promise<number> {
+  refuseBadFlags(given);
+  const invocation =
+    given.argument === undefined
+      ? await (await import('../backup/local-backup.ts')).withLocalBackup(given)
+      : given;
   // Reading a file must not wait for the backup store's code to load.
   const since = commandFlag('since', invocation) === undefined ? null : await import('./since.ts');
   const period = since?.readPeriod(invocation) ?? null;

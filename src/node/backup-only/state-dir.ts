@@ -3,15 +3,13 @@ import type { BackupFacts } from '../../../machines/backup/facts.ts';
 import { identityPath } from '../../adapters/etcd/data-dir/identity-file.ts';
 import type { Clock } from '../../base/clock/clock.ts';
 import { startPolling } from '../../base/clock/polling.ts';
+import { backupService } from '../../base/config/backup-service.ts';
 import { explainDiskError } from '../../base/errors/disk-errors.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { inodeShortage } from '../../base/errors/inodes.ts';
 import { writeFileAtomically } from '../../base/files/atomic-file.ts';
 import { isKnownToExist } from '../../base/files/exists.ts';
 import type { Log } from '../../base/log/create-log.ts';
-
-/** The `--state-dir` of e2d-backup.service. */
-export const serviceStateDir = '/var/lib/e2d-backup';
 
 const markerIn = (stateDir: string) => join(stateDir, 'backup-only');
 
@@ -23,7 +21,9 @@ export function markBackupStateDir(stateDir: string): Promise<void> {
 /** The service's directory has no marker if its options have never been valid. */
 export async function isBackupStateDir(stateDir: string): Promise<boolean> {
   if (await isKnownToExist(identityPath(stateDir))) return false;
-  return basename(stateDir) === basename(serviceStateDir) || isKnownToExist(markerIn(stateDir));
+  return (
+    basename(stateDir) === basename(backupService.stateDir) || isKnownToExist(markerIn(stateDir))
+  );
 }
 
 /** Names the state dir in an error of the file system, and returns any other error unchanged. */

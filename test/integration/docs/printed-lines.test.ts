@@ -139,7 +139,6 @@ function readmeDemo(): string {
 /** Follows the pages of `e2d backup`. To it, the local node is an etcd like any other. */
 function backupPages(): string {
   const stateDir = '/var/lib/e2d-backup';
-  const service = `--state-dir ${stateDir}`;
   const atPoint = (block: string) =>
     block
       .replace('diff 1h 10m', 'diff "$point" now')
@@ -147,12 +146,14 @@ function backupPages(): string {
       .replace('restore-keys', 'restore-keys --yes');
   const lines = [
     'mkdir -p stores/etcd user; cp ca.crt client.* user; cd user',
-    `cp ${projectDir}/docs/deploy/e2d-backup.service .`,
-    'touch empty.yaml; export E2D_CONFIG=$PWD/empty.yaml E2D_BACKUP_DELAY=1s',
+    `cp ${projectDir}/docs/deploy/e2d-backup.service /etc/systemd/system`,
+    // This machine has no node, as far as these commands can tell.
+    'mv /etc/e2d.yaml{,.away}; export E2D_BACKUP_DELAY=1s',
     printed('docs/backup/any-etcd.md: Run it as a service').replace(
-      'systemctl',
-      'set -a; source /etc/e2d-backup/env; set +a; systemctl',
+      /^systemctl.*/m,
+      '(set -a; source /etc/e2d-backup/env; $&)',
     ),
+    'export ETCDCTL_CACERT=$PWD/ca.crt ETCDCTL_CERT=$PWD/client.crt ETCDCTL_KEY=$PWD/client.key',
     'ask() { ETCDCTL_ENDPOINTS=https://10.0.0.4:2379 "$E2D_ETCD_BIN_DIR/etcdctl" "$@"; }',
     // Recorded times are accurate to one second.
     'ask put /app/settings kept; sleep 2; point=$(date -u +%FT%T.%3NZ); sleep 2',
@@ -163,13 +164,17 @@ function backupPages(): string {
       `"revision":'$revision'`,
       stateDir,
     ),
-    `e2d snapshot save ${service} | grep '^Saved snapshot'`,
-    `{ e2d restore latest --dry-run ${service} || true; } 2>&1 | grep 'manages no cluster'`,
-    `{ e2d status --cluster ${service} || true; } 2>&1 | grep 'etcdctl endpoint status'`,
+    "e2d snapshot save | grep '^Saved snapshot'",
+    "e2d usage | grep 'https://10.0.0.4:2379'",
+    "{ e2d restore latest --dry-run || true; } 2>&1 | grep 'manages no cluster'",
+    "{ e2d status --cluster || true; } 2>&1 | grep 'etcdctl endpoint status'",
     atPoint(printed('docs/backup/any-etcd.md: Get data back')),
-    atPoint(printed('docs/backup/any-etcd.md: Get data back, 2')),
-    atPoint(printed('docs/restore/kubeadm-and-k3s.md: Roll back the whole cluster, 2')),
-    'ask get /app/settings; systemctl stop e2d-backup',
+    'ask get /app/settings; systemctl stop e2d-backup; unset E2D_SNAPSHOT_BACKUP_URL',
+    'e2d snapshot get latest --output latest.db; e2d undo --prefix /app/ | grep deleted',
+    "e2d usage | grep 'https://10.0.0.4:2379'",
+    "{ e2d snapshot save || true; } 2>&1 | grep 'systemctl start e2d-backup'",
+    'mv /etc/e2d.yaml{.away,}; touch empty.yaml; export E2D_CONFIG=$PWD/empty.yaml',
+    'set -a; source /etc/e2d-backup/env; set +a',
     ...[
       printed('README.md: Back up the etcd that you have'),
       printed('docs/backup/any-etcd.md: Try it in a terminal'),

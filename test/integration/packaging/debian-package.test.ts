@@ -153,14 +153,10 @@ describe.skipIf(blocker !== null)(`the package, below systemd (${blocker ?? 'rea
   });
 
   test('has a service that backs up an etcd', async () => {
-    const variables = [
-      'ETCDCTL_ENDPOINTS=127.0.0.1:2379',
-      'E2D_SNAPSHOT_BACKUP_URL=file:///mnt/backup',
-      'E2D_ETCD_BIN_DIR=/opt/etcd',
-      'E2D_ETCD_RELEASES_URL=http://127.0.0.1:9',
-    ];
-    await machine.run('mkdir /etc/e2d-backup; cat > /etc/e2d-backup/env', variables.join('\n'));
-    await machine.run('install -d -o e2d /mnt/backup; systemctl start e2d-backup');
+    await machine.run(`install -d -o e2d /mnt/backup
+      e2d backup --setup --etcd-endpoints 127.0.0.1:2379 --snapshot-backup-url file:///mnt/backup \\
+        --etcd-bin-dir /opt/etcd --etcd-releases-url http://127.0.0.1:9
+      systemctl start e2d-backup`);
     await waitForBackupBy('1.0');
     expect(await machine.run('systemctl is-active e2d-backup')).toBe('active');
   });

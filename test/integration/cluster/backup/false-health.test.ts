@@ -1,16 +1,19 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { shellWords } from '../../../../machines/shell-quote.ts';
+import { loadBackupConfig } from '../../../../src/cli/backup/backup.ts';
+import { backupCommand } from '../../../../src/cli/backup/command.ts';
+import { setUpService } from '../../../../src/cli/backup/set-up-service.ts';
+import { parseInvocation } from '../../../../src/cli/run-cli.ts';
 import { keyFromFile } from '../../../../src/cluster/backup/formats/snapshot-key.ts';
 import { BackupProcess } from '../../../support/backup-process.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 import { TestCluster } from '../../../support/cluster.ts';
-import { printed } from '../../../support/printed-blocks.ts';
-import { childEnvironment, testedE2d } from '../../../support/test-node.ts';
+import { childEnvironment } from '../../../support/test-node.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 
 const binary = (name: string) => join(process.env['E2D_ETCD_BIN_DIR'] ?? '', name);
@@ -57,27 +60,38 @@ function plainMachine() {
 }
 
 test('S34: e2d backup with another key is unhealthy until the old one is retired', async () => {
-  const { at, run, store, startEtcd, startBackup } = plainMachine();
-  const guide = printed('docs/backup/any-etcd.md: Run it as a service');
-  const createKey = /^\[ -e backup.key .*?^\)/ms
-    .exec(guide)?.[0]
-    .replaceAll('/etc/e2d-backup', '..');
-  const followGuide = (machine: string) =>
-    run(
-      'sh',
-      '-ec',
-      `e2d() { ${shellWords(testedE2d)} "$@"; }; mkdir ${machine}; cd ${machine}; ${createKey}`,
-    );
-  writeFileSync(at('env'), `E2D_SNAPSHOT_BACKUP_URL=file://${store}\n`);
-  await Promise.all([startEtcd('data'), followGuide('old')]);
+  const { at, url, store, startEtcd, startBackup } = plainMachine();
+  const setUp = async (machine: string, ...more: string[]) => {
+    const given = ['--etcd-endpoints', url, `--snapshot-backup-url=file://${store}`, ...more];
+    const invocation = {
+      ...{ command: backupCommand, commands: [], argument: undefined },
+      ...parseInvocation(backupCommand, given),
+      terminal: { out() {}, err() {}, errIsTerminal: false },
+    };
+    const service = { configDir: at(machine), stateDir: at('state'), user: userInfo().username };
+    return setUpService(invocation, await loadBackupConfig(invocation), service);
+  };
+  await Promise.all([startEtcd('data'), setUp('old')]);
   const [oldKey, newKey] = [at('old/backup.key'), at('new/backup.key')];
+  const oldBytes = readFileSync(oldKey);
   const first = startBackup('--snapshot-encryption-key-file', oldKey);
   await first.hasStored(2);
   expect(await first.end()).toBe(0);
 
-  expect((await followGuide('new')).stdout).toContain('Encrypted backups exist');
-  expect(existsSync(newKey)).toBe(false);
+  await expect(setUp('old')).rejects.toThrow('already set up');
+  rmSync(at('old/env'));
+  await setUp('old');
+  expect(readFileSync(oldKey)).toEqual(oldBytes);
+  await expect(setUp('new')).rejects.toThrow('backups that need the key');
+  expect(existsSync(at('new'))).toBe(false);
+  await setUp('copy', '--snapshot-encryption-key-file', oldKey);
+  expect(readFileSync(at('copy/backup.key'))).toEqual(oldBytes);
+  mkdirSync(at('new'));
   writeFileSync(newKey, Buffer.alloc(32, 1), { mode: 0o600 });
+  await expect(setUp('new')).rejects.toThrow('backups that need the key');
+  await expect(setUp('new', '--snapshot-encryption-key-file', oldKey)).rejects.toThrow(
+    'another key',
+  );
   const [{ id: oldId }, { id: newId }] = await Promise.all([oldKey, newKey].map(keyFromFile));
   const backup = startBackup('--snapshot-encryption-key-file', newKey);
   await backup.hasStored(2);
