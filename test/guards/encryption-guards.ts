@@ -201,8 +201,8 @@ export const encryptionGuards: readonly Guard[] = [
     find: 'if (isOtherKey) {',
     without: 'if (false) {',
     caughtBy: {
-      file: 'test/integration/cluster/backup/false-health.test.ts',
-      test: 'with another key is unhealthy',
+      file: 'test/unit/cli/backup/set-up-service.test.ts',
+      test: 'never replaces the key',
     },
   },
 ];

@@ -12,6 +12,8 @@ interface FitRequest {
   /** The database of a restored data directory that etcd has not opened yet. */
   readonly file: string;
   readonly workDir: string;
+  readonly isBumped: boolean;
+  readonly memberCount: number;
   /** This node's own arguments for etcd. */
   readonly etcdArgs: readonly string[];
   readonly binaries: () => Promise<EtcdBinaries>;
@@ -25,8 +27,10 @@ const fullRatio = 0.8;
  * Compacts and defragments a restored database that nearly fills its quota. A replay keeps history
  * that the original cluster had compacted, so the file can be several times the size of its keys.
  */
-export async function fitQuota({ etcdArgs, ...request }: FitRequest): Promise<void> {
-  const { file, workDir, signal } = request;
+export async function fitQuota(request: FitRequest): Promise<void> {
+  const { file, workDir, isBumped, memberCount, etcdArgs, signal } = request;
+  // S4: a bump hides all history. Without one, etcd takes different compactions for corruption.
+  if (!isBumped && memberCount > 1) return;
   const { size } = await stat(file);
   // A damaged cluster record must not block the restore. The caller reports it.
   const settings = await readDatabaseSettings(file, { signal }).catch(() => undefined);

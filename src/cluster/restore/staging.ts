@@ -186,8 +186,16 @@ export class RestoreStaging {
       bumpRevision: jumps === 0 ? null : revisionJump * jumps,
       signal,
     });
-    // S4: a bump hides all history. Without one, etcd takes different compactions for corruption.
-    if (jumps !== 0 || plan.members.length === 1) await this.#fitQuota(partialDir, signal);
+    const { fitQuota } = await import('./fit-quota.ts');
+    await fitQuota({
+      file: join(partialDir, 'member', 'snap', 'db'),
+      workDir: this.directory,
+      isBumped: jumps !== 0,
+      memberCount: plan.members.length,
+      etcdArgs: this.#deps.etcdArgs ?? [],
+      binaries: () => this.binaries(signal),
+      signal,
+    });
     await verifyRestoredDataDir(partialDir);
     const verified = this.#contents.get(sha256)?.verifiedRevision;
     if (verified) await writeFileAtomically(join(partialDir, verifiedFile), `${verified}\n`);
@@ -196,17 +204,6 @@ export class RestoreStaging {
     // Keep the content if possible: one late gossip reply cancels a plan, and the next plan needs
     // it again. It is removed only to free space for an etcd that still writes to this disk.
     if (replaces !== undefined) await this.#removeContent(sha256);
-  }
-
-  async #fitQuota(dataDir: string, signal: AbortSignal): Promise<void> {
-    const { fitQuota } = await import('./fit-quota.ts');
-    await fitQuota({
-      file: join(dataDir, 'member', 'snap', 'db'),
-      workDir: this.directory,
-      etcdArgs: this.#deps.etcdArgs ?? [],
-      binaries: () => this.binaries(signal),
-      signal,
-    });
   }
 
   hasStaged(plan: BootstrapPlan): Promise<boolean> {

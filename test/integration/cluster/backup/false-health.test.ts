@@ -1,18 +1,14 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { userInfo } from 'node:os';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { loadBackupConfig } from '../../../../src/cli/backup/backup.ts';
-import { backupCommand } from '../../../../src/cli/backup/command.ts';
-import { setUpService } from '../../../../src/cli/backup/set-up-service.ts';
-import { parseInvocation } from '../../../../src/cli/run-cli.ts';
 import { keyFromFile } from '../../../../src/cluster/backup/formats/snapshot-key.ts';
 import { BackupProcess } from '../../../support/backup-process.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 import { TestCluster } from '../../../support/cluster.ts';
+import { setUpServiceIn } from '../../../support/set-up-service.ts';
 import { childEnvironment } from '../../../support/test-node.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 
@@ -61,16 +57,9 @@ function plainMachine() {
 
 test('S34: e2d backup with another key is unhealthy until the old one is retired', async () => {
   const { at, url, store, startEtcd, startBackup } = plainMachine();
-  const setUp = async (machine: string, ...more: string[]) => {
-    const given = ['--etcd-endpoints', url, `--snapshot-backup-url=file://${store}`, ...more];
-    const invocation = {
-      ...{ command: backupCommand, commands: [], argument: undefined },
-      ...parseInvocation(backupCommand, given),
-      terminal: { out() {}, err() {}, errIsTerminal: false },
-    };
-    const service = { configDir: at(machine), stateDir: at('state'), user: userInfo().username };
-    return setUpService(invocation, await loadBackupConfig(invocation), service);
-  };
+  const source = ['--etcd-endpoints', url, `--snapshot-backup-url=file://${store}`];
+  const setUp = (machine: string, ...more: string[]) =>
+    setUpServiceIn(at(machine), [...source, ...more]);
   await Promise.all([startEtcd('data'), setUp('old')]);
   const [oldKey, newKey] = [at('old/backup.key'), at('new/backup.key')];
   const oldBytes = readFileSync(oldKey);
@@ -78,10 +67,6 @@ test('S34: e2d backup with another key is unhealthy until the old one is retired
   await first.hasStored(2);
   expect(await first.end()).toBe(0);
 
-  await expect(setUp('old')).rejects.toThrow('already set up');
-  rmSync(at('old/env'));
-  await setUp('old');
-  expect(readFileSync(oldKey)).toEqual(oldBytes);
   await expect(setUp('new')).rejects.toThrow('backups that need the key');
   expect(existsSync(at('new'))).toBe(false);
   await setUp('copy', '--snapshot-encryption-key-file', oldKey);
@@ -89,9 +74,6 @@ test('S34: e2d backup with another key is unhealthy until the old one is retired
   mkdirSync(at('new'));
   writeFileSync(newKey, Buffer.alloc(32, 1), { mode: 0o600 });
   await expect(setUp('new')).rejects.toThrow('backups that need the key');
-  await expect(setUp('new', '--snapshot-encryption-key-file', oldKey)).rejects.toThrow(
-    'another key',
-  );
   const [{ id: oldId }, { id: newId }] = await Promise.all([oldKey, newKey].map(keyFromFile));
   const backup = startBackup('--snapshot-encryption-key-file', newKey);
   await backup.hasStored(2);

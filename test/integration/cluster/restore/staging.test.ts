@@ -7,7 +7,6 @@ import { readDataEnd } from '../../../../src/adapters/etcd/data-dir/data-end.ts'
 import { systemClock } from '../../../../src/base/clock/clock.ts';
 import { chooseOwnData } from '../../../../src/cluster/restore/choose-snapshot.ts';
 import { RestoreStaging } from '../../../../src/cluster/restore/staging.ts';
-import { readBuckets } from '../../../support/edit-database.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { binaries, type Snapshot, takeSnapshot } from './offline/snapshots.ts';
 
@@ -36,15 +35,10 @@ beforeAll(async () => {
 });
 afterAll(() => snapshot.clear());
 
-async function createStaging(etcdBinaries = binaries, etcdArgs: readonly string[] = []) {
+async function createStaging(etcdBinaries = binaries) {
   const dataDir = temporaryDirectory('staging');
   const open = () =>
-    new RestoreStaging({
-      dataDir,
-      clock: systemClock,
-      binaries: async () => etcdBinaries,
-      etcdArgs,
-    });
+    new RestoreStaging({ dataDir, clock: systemClock, binaries: async () => etcdBinaries });
   const staging = open();
   await staging.ensureDirectory();
   const fetched = join(staging.directory, 'fetched');
@@ -137,24 +131,4 @@ test('S5: a rebuild from data older than a restore bumps past all revisions seen
   const revisionsSeen = async () => [1_000_000_084];
   const { choice } = await chooseOwnData({ dataDir, binaries, staging, revisionsSeen, signal });
   expect(choice.jumps).toBe(2);
-});
-
-test.each([
-  ['a bump', 1, 3, true],
-  ['no bump and one member', 0, 1, true],
-  ['no bump and several members', 0, 3, false],
-])('S4: the history that exceeds the quota, with %s', async (_, jumps, size, isCompacted) => {
-  const { staging, fetched } = await createStaging(binaries, ['--quota-backend-bytes=50000']);
-  await staging.keep(fetched, sha256);
-  const others = [2, 3].map((n) => ({
-    nodeId: `${n}`,
-    name: `n${n}`,
-    peerUrl: `http://127.0.0.${n}:2380`,
-  }));
-  const members = [...planOf('p-1').members, ...others].slice(0, size);
-  const plan = { ...planOf('p-1'), members, snapshot: { id: 'one', sha256, revision: 1, jumps } };
-  await staging.stage({ plan, ...localMember }, { signal });
-  const { key = {} } = await readBuckets(join(staging.directory, plan.id, 'member/snap/db'));
-  const records = Object.values(key).filter((value) => String(value).includes('/_e2d/cluster'));
-  expect(records).toHaveLength(isCompacted ? 1 : 2);
 });

@@ -7,6 +7,7 @@ import { findDatabaseDefect } from '../../../../../src/adapters/etcd/data-dir/ch
 import { readCompactionMark } from '../../../../../src/adapters/etcd/data-dir/database-end.ts';
 import { RecordIndex } from '../../../../../src/cluster/restore/builder/record-index.ts';
 import { recordName } from '../../../../../src/cluster/restore/builder/stored-form.ts';
+import { fitQuota } from '../../../../../src/cluster/restore/fit-quota.ts';
 import { prepareExport } from '../../../../../src/cluster/restore/offline/prepare-export.ts';
 import type { ReplayRequest } from '../../../../../src/cluster/restore/offline/replay.ts';
 import { replayChanges } from '../../../../../src/cluster/restore/offline/replay-changes.ts';
@@ -35,7 +36,7 @@ async function emptyDatabase(more: Buckets = {}, pageSize?: number) {
     return replayChanges({ ...request, integrity: 'known', changes: changes(), ...options });
   };
   const compact = () => prepareExport({ ...request, bumpTo: undefined });
-  return { file, workDir, replay, compact };
+  return { ...request, replay, compact };
 }
 
 test.each([1024, 65_536])('unknown buckets are copied, with pages of %i bytes', async (size) => {
@@ -143,4 +144,21 @@ test('keys that differ only in their length, order or last byte are told apart',
   );
   const names = ['\0', '\0\0', 'ab', 'ba', 'aa', 'bb', ...long];
   expect(await replay([1, 2].map((version) => names.map((name) => put(name, version))))).toBe(3);
+});
+
+test.each([
+  ['a bump', true, 3, 100_000, 1],
+  ['a larger quota', true, 3, 10_000_000, 10],
+  ['no bump and one member', false, 1, 100_000, 1],
+  ['no bump and several members', false, 3, 100_000, 10],
+])('S4: a restored history and its quota: %s', async (_, isBumped, memberCount, quota, records) => {
+  const { replay, ...request } = await emptyDatabase();
+  await replay(Array.from({ length: 10 }, (_, at) => [put('a', at + 1, 20_000)]));
+  const alarm = { nospace: Buffer.alloc(0) };
+  await writeBuckets(request.file, { ...(await readBuckets(request.file)), alarm });
+  const etcdArgs = [`--quota-backend-bytes=${quota}`];
+  await fitQuota({ ...request, isBumped, memberCount, etcdArgs });
+  const buckets = await readBuckets(request.file);
+  expect(Object.keys(buckets['key'] ?? {})).toHaveLength(records);
+  expect(buckets['alarm']).toEqual(alarm);
 });

@@ -1,0 +1,48 @@
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { parseEnvironmentFile } from '../../../../src/base/config/environment-file.ts';
+import { setUpServiceIn } from '../../../support/set-up-service.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+
+function machine() {
+  const directory = temporaryDirectory('setup');
+  const at = (name: string) => join(directory, name);
+  mkdirSync(at('store'));
+  const flags = ['--etcd-endpoints=a.test', `--snapshot-backup-url=file://${at('store')}`];
+  return { at, setUp: (...more: string[]) => setUpServiceIn(at('etc'), [...flags, ...more]) };
+}
+
+test('the service gets the options, and private copies of their files', async () => {
+  const { at, setUp } = machine();
+  writeFileSync(at('password'), 'sesame', { mode: 0o600 });
+  await setUp('--etcd-user=root', `--etcd-password-file=${at('password')}`, '--backup-delay=2s');
+  expect(parseEnvironmentFile(readFileSync(at('etc/env'), 'utf8'))).toMatchObject({
+    ETCDCTL_ENDPOINTS: 'http://a.test:2379',
+    E2D_BACKUP_DELAY: '2s',
+    E2D_ETCD_PASSWORD_FILE: at('etc/etcd-password'),
+    E2D_SNAPSHOT_ENCRYPTION_KEY_FILE: at('etc/backup.key'),
+  });
+  expect(readFileSync(at('etc/etcd-password'), 'utf8')).toBe('sesame');
+  const modes = ['env', 'backup.key'].map((name) => statSync(at(`etc/${name}`)).mode & 0o777);
+  expect(modes).toEqual([0o600, 0o640]);
+});
+
+test('S34: a repeated setup never replaces the key', async () => {
+  const { at, setUp } = machine();
+  await setUp();
+  const key = readFileSync(at('etc/backup.key'));
+  await expect(setUp()).rejects.toThrow('already set up');
+  rmSync(at('etc/env'));
+  writeFileSync(at('other.key'), Buffer.alloc(32, 1), { mode: 0o600 });
+  const outcome = await setUp('--snapshot-encryption-key-file', at('other.key')).catch(String);
+  expect(outcome).toEqual(expect.stringContaining('is another key'));
+  await setUp();
+  expect(readFileSync(at('etc/backup.key'))).toEqual(key);
+});
+
+test('no key is created if encryption is turned off', async () => {
+  const { at, setUp } = machine();
+  await setUp('--snapshot-encryption=false');
+  expect(readdirSync(at('etc'))).toEqual(['env']);
+});
