@@ -131,7 +131,7 @@ describe.each(releasesSince030)('e2d backup of %s', (release) => {
     const stateDir = ['--state-dir', backup.stateDir];
     const pruned = await callE2d('snapshot', 'prune', '--dry-run', '--json', ...stateDir);
     expect(pruned.out, pruned.err).toContain(`"lineage": "${recorded.lineage}"`);
-    expect((await callE2d('usage', ...stateDir)).err).toContain(`--etcd-endpoints ${clientUrl}`);
+    expect((await callE2d('usage', ...stateDir)).out).toContain(clientUrl);
     rmSync(join(directory, 'restored.db'));
     expect(await backup.end()).toBe(0);
     await expectRestored(
