@@ -44,6 +44,19 @@ export function hasKubernetesPrefix(value: Uint8Array): boolean {
   return [PROTOBUF_PREFIX, CBOR_PREFIX, 'k8s:enc:'].some((prefix) => start.startsWith(prefix));
 }
 
+/** Rules out most objects that are not marked for deletion, much faster than decoding them. */
+export async function mayBeMarked(value: Uint8Array): Promise<boolean> {
+  const bytes = Buffer.from(value.buffer, value.byteOffset, value.byteLength);
+  if (!startOf(bytes).startsWith(PROTOBUF_PREFIX)) return bytes.includes('deletionTimestamp');
+  const { hasDeletionTimestamp } = await import('./protobuf.ts');
+  try {
+    return hasDeletionTimestamp(bytes.subarray(PROTOBUF_PREFIX.length));
+  } catch {
+    // Applications may store anything in etcd, so a value that does not decode is not an error.
+    return false;
+  }
+}
+
 /** Decodes a value that kube-apiserver stored. Any other value, or a damaged one, is `other`. */
 export async function decodeKubernetesValue(value: Uint8Array): Promise<KubernetesValue> {
   const bytes = Buffer.from(value.buffer, value.byteOffset, value.byteLength);

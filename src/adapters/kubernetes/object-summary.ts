@@ -49,6 +49,10 @@ const summarySchema = z.object({
       .object({ phase: text, conditions: lenient(z.array(conditionSchema)) })
       .transform(({ phase, conditions }) => ({
         phase,
+        // Job
+        isFinished: conditions?.some(
+          ({ type, status }) => (type === 'Complete' || type === 'Failed') && status === 'True',
+        ),
         // A namespace reports the finalizers of the objects in it.
         remainingFinalizers: conditions?.find(
           ({ type, status }) => type === 'NamespaceFinalizersRemaining' && status === 'True',

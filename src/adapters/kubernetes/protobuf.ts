@@ -12,7 +12,8 @@ interface Findings {
 
 const WIRE_TYPE = { varint: 0, bytes: 2 } as const;
 const NO_BYTES = Buffer.alloc(0);
-/** The number of that field in `ObjectMeta`. */
+/** The numbers of these fields in `ObjectMeta`. */
+const DELETION_TIMESTAMP = 9;
 const MANAGED_FIELDS = 17;
 
 /** Every stored kind has its metadata in field 1. */
@@ -33,14 +34,22 @@ export function decodeEnvelope(bytes: Buffer): { object: unknown; incomplete: bo
 
 /** Decodes only the `managedFields` of an object, without their field sets. Throws on damage. */
 export function decodeManagedFields(bytes: Buffer): unknown[] {
-  const metadata = bytesAt(readFields(bytesAt(readFields(bytes), 2)), 1);
-  return (readFields(metadata).get(MANAGED_FIELDS) ?? []).map((entry) => {
+  return (metadataFields(bytes).get(MANAGED_FIELDS) ?? []).map((entry) => {
     const fields = readFields(asBytes(entry));
     return {
       manager: bytesAt(fields, 1).toString(),
       time: decodeValue(bytesAt(fields, 4), 'time', { incomplete: false }),
     };
   });
+}
+
+/** Reads only the outline of an object's metadata. Throws on damage. */
+export function hasDeletionTimestamp(bytes: Buffer): boolean {
+  return metadataFields(bytes).has(DELETION_TIMESTAMP);
+}
+
+function metadataFields(envelope: Buffer): WireFields {
+  return readFields(bytesAt(readFields(bytesAt(readFields(envelope), 2)), 1));
 }
 
 /** Returns the key ID in an `EncryptedObject` message of KMS v2. Empty if it is damaged. */

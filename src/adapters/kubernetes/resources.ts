@@ -3,7 +3,9 @@ export const resources = {
   claims: 'persistentvolumeclaims',
   definitions: 'apiextensions.k8s.io/customresourcedefinitions',
   endpoints: 'services/endpoints',
+  jobs: 'jobs',
   namespaces: 'namespaces',
+  pods: 'pods',
   services: 'services/specs',
   volumes: 'persistentvolumes',
 } as const;

@@ -5,8 +5,8 @@ import { namespaceKey, type ObjectKey, parseObjectKey } from './storage-key.ts';
 
 /** What `e2d undo` knows about the habits of Kubernetes and Helm. */
 export const undoRules = {
-  /** The managers whose writes are reactions, and not actions. */
-  controllers: ['kube-controller-manager', 'kube-scheduler', 'kube-apiserver', 'kubelet'],
+  /** The managers whose writes are reactions, and not actions. k3s runs them all under its name. */
+  controllers: ['kube-controller-manager', 'kube-scheduler', 'kube-apiserver', 'kubelet', 'k3s'],
   /** Controllers rewrite these annotations, so a change to them is no conflict. */
   annotations: [
     'deployment.kubernetes.io/revision',
@@ -19,6 +19,13 @@ export const undoRules = {
   shortLived: [
     ...['events', 'leases', 'pods', 'jobs', 'replicasets', 'controllerrevisions'],
     ...['endpointslices', 'csistoragecapacities', resources.endpoints],
+  ],
+  /** Nothing recreates these if they have no owner, so their deletion is an action after all. */
+  oneOff: [resources.pods, resources.jobs],
+  /** The list shows the text in these fields. Any other text may be a password. */
+  shownFields: [
+    ...['image', 'labels', 'selector', 'nodeSelector', 'resources', 'schedule', 'type'],
+    ...['storageClassName', 'persistentVolumeReclaimPolicy', 'serviceAccountName'],
   ],
   /** These are renewed every 2 to 10 s, so they show how time passed between other writes. */
   heartbeats: ['leases', 'masterleases'],
@@ -74,6 +81,23 @@ export function isRoutineKey(key: string, root: string): boolean {
 
 export function isShortLived(resource: string): boolean {
   return undoRules.shortLived.some((one) => one === resource);
+}
+
+export function isOneOff(object: ObjectKey | null): boolean {
+  return undoRules.oneOff.some((one) => one === object?.resource);
+}
+
+/** Tells whether Kubernetes deletes a Pod or a Job itself: for its controller, or after its TTL. */
+export function isCleanedUp({ metadata, spec, status }: ObjectSummary): boolean {
+  if (metadata.ownerReferences?.some(({ controller }) => controller)) return true;
+  return spec?.ttlSecondsAfterFinished !== undefined && status?.isFinished === true;
+}
+
+/** Tells whether other data goes with such an object, which a new one of its name does not have. */
+export function holdsData(resource: string): boolean {
+  return (
+    isPrerequisite(resource) || resource === resources.claims || resource === resources.volumes
+  );
 }
 
 export function isPrerequisite(resource: string): boolean {

@@ -11,6 +11,7 @@ export interface ValueContent {
   readonly digest: string;
   /** The `deletionTimestamp`. */
   readonly markedAt?: string | undefined;
+  readonly createdAt?: string | undefined;
   readonly isEncrypted?: boolean;
   readonly hasController?: boolean;
   /** For a volume or a claim. Kubernetes deletes a `reclaimed` volume, because its claim is gone. */
@@ -21,6 +22,7 @@ export interface ValueContent {
 
 const fieldsSchema = z.record(z.string(), z.unknown()).catch({});
 const metadataSchema = z.object({
+  creationTimestamp: z.string().optional().catch(undefined),
   deletionTimestamp: z.string().optional().catch(undefined),
   ownerReferences: z.array(z.object({ controller: z.boolean().optional() })).catch([]),
 });
@@ -42,12 +44,14 @@ export async function contentOf(value: Uint8Array): Promise<ValueContent> {
   if (decoded.kind !== 'object')
     return { digest: digestOf(value), isEncrypted: decoded.kind === 'encrypted' };
   const { object, incomplete } = decoded;
-  const { deletionTimestamp: markedAt, ownerReferences } = metadataSchema.parse(object.metadata);
+  const metadata = metadataSchema.parse(object.metadata);
+  const { deletionTimestamp: markedAt, ownerReferences } = metadata;
   const essence = JSON.stringify(essenceOf(object, markedAt), sortFields);
   return {
     // A change may be in a field that e2d cannot decode.
     digest: digestOf(incomplete || largeNumber.test(essence) ? value : essence),
     markedAt,
+    createdAt: metadata.creationTimestamp,
     hasController: ownerReferences.some(({ controller }) => controller),
     binding: bindingOf(object),
     ...managersOf(object),
@@ -78,7 +82,7 @@ function bindingOf(object: KubernetesObject): ValueContent['binding'] {
 }
 
 /** Finalizers are removed one by one during a deletion, which is a part of that deletion. */
-function essenceOf(object: KubernetesObject, markedAt: string | undefined) {
+export function essenceOf(object: KubernetesObject, markedAt: string | undefined) {
   const ofDeletion = markedAt === undefined ? [] : ['finalizers'];
   const metadata = without(object.metadata, ['managedFields', 'generation', ...ofDeletion]);
   return {

@@ -69,5 +69,12 @@ async function readKeyList(invocation: Invocation): Promise<readonly string[]> {
       'nothing. Remove the signs that "e2d snapshot diff" prints.';
     printWarnings([warning], invocation);
   }
+  const spaced = names.find((name) => /^\s|\s$/.test(name));
+  if (spaced !== undefined) {
+    const warning =
+      `The line ${JSON.stringify(spaced)} in ${source} starts or ends with white space, which is ` +
+      'read as a part of the key. If the keys have none, remove it from each line.';
+    printWarnings([warning], invocation);
+  }
   return names;
 }

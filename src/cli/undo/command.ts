@@ -1,4 +1,4 @@
-import { text } from '../../base/config/kinds.ts';
+import { text, toggle } from '../../base/config/kinds.ts';
 import { option } from '../../base/config/option.ts';
 import { etcdEndpointsFlag } from '../backup/endpoints-flag.ts';
 import type { Command } from '../command.ts';
@@ -9,7 +9,7 @@ import { revertFlags } from './revert-flags.ts';
 
 export const undoCommand: Command = {
   words: ['undo'],
-  summary: 'list recent actions, and take one of them back',
+  summary: 'list recent actions, and take them back',
   printsData: true,
   flags: {
     since: option(pointInTime, {
@@ -17,6 +17,9 @@ export const undoCommand: Command = {
       default: '1h',
     }),
     ...untilFlag,
+    all: option(toggle, {
+      help: 'list every action in full, even if that does not fit the screen',
+    }),
     ...objectSelectorFlags,
     ...revertFlags,
     lineage: option(text, { help: 'lineage to use', defaultNote: 'that of the running cluster' }),
@@ -31,6 +34,7 @@ export const undoCommand: Command = {
   examples: [
     { does: 'List what happened in the last hour', line: 'e2d undo' },
     { does: 'Take back one action of that list', line: 'e2d undo 1204-1219-3fa9c1 --diff' },
+    { does: 'Take back two actions', line: 'e2d undo 1204-1219-3fa9c1 1240-1251-9b02e7' },
     {
       does: 'Take back the changes to a prefix between ten and five minutes ago',
       line: 'e2d undo 10m..5m --prefix /app/',

@@ -4,12 +4,15 @@ import { inBatches } from '../../cluster/restore-keys/in-batches.ts';
 import { isWritten, type PlannedKey } from '../../cluster/restore-keys/key-plan.ts';
 import { printableKey, type Selector } from '../../cluster/restore-keys/selector.ts';
 import type { Write } from '../../cluster/restore-keys/undo/classify-writes.ts';
-import { findAction, findWrites } from '../../cluster/restore-keys/undo/find-actions.ts';
 import {
-  findNearbyWrites,
-  recreatedKeys,
-  releasedLocks,
-} from '../../cluster/restore-keys/undo/nearby-writes.ts';
+  findAction,
+  findCutActions,
+  findWrites,
+  type Mistake,
+} from '../../cluster/restore-keys/undo/find-actions.ts';
+import { spanOf } from '../../cluster/restore-keys/undo/group-actions.ts';
+import type { ListedAction } from '../../cluster/restore-keys/undo/inspect-actions.ts';
+import { leaveOutRoutine, mistakeOf } from '../../cluster/restore-keys/undo/nearby-writes.ts';
 import type { Period } from '../../cluster/restore-keys/undo/period-writes.ts';
 import { awaitLaterChanges, readUndoSource } from '../../cluster/restore-keys/undo/undo-source.ts';
 import { countOf } from '../output/amounts.ts';
@@ -19,9 +22,9 @@ import { keyAsJson, line, section } from '../snapshot/render-keys.ts';
 import { describeAction } from './describe-action.ts';
 import { describeWayBack } from './way-back.ts';
 
-/** Reverts the action with an ID, or the selected writes of a period. */
+/** Reverts the actions with some IDs, or the selected writes of a period. */
 export async function revert(
-  target: string | Period,
+  target: readonly string[] | Period,
   given: Selector,
   context: KeyRun,
 ): Promise<number> {
@@ -35,42 +38,36 @@ export async function revert(
       commandFlag('wait', invocation) as number,
       context,
     );
-    if (typeof target !== 'string') {
+    if ('since' in target) {
       const found = await findWrites(target, selector, backup);
       const source = await readUndoSource(found, selector, backup);
-      return { ...source, writes: found.writes, routine: [], action: null };
+      const cut = await findCutActions(target, found, selector, backup);
+      for (const action of cut) context.warn(describeCut(action, found, root));
+      return { ...source, writes: found.writes, routine: [], actions: [] };
     }
-    const action = await findAction(target, root, backup);
-    const { deletions, routine } = await findNearbyWrites(action, root, backup);
-    const writes = [...deletions, ...action.writes].sort((a, b) => a.revision - b.revision);
-    const source = await readUndoSource({ writes, endMs: action.endMs }, selector, backup);
-    const locks = releasedLocks(action, source).filter(({ key }) => !given.isNamed(key));
-    for (const { key } of locks) source.values.delete(key);
-    const recreated = recreatedKeys(writes, routine);
-    for (const [key, revision] of recreated) {
-      const isDuringAction = revision < (writes.at(-1)?.revision ?? 0);
-      if (isDuringAction && !given.isNamed(key) && !isOn('overwrite', invocation))
-        source.values.delete(key);
-    }
-    // A key is listed either in the plan or as left out.
-    const omitted = [...routine, ...locks]
-      .filter(({ key }) => !(recreated.has(key) && source.values.has(key)))
-      .sort((a, b) => a.revision - b.revision);
-    return { ...source, writes, routine: omitted, action };
+    const actions: ListedAction[] = [];
+    for (const id of target) actions.push(await findAction(id, root, backup));
+    const mistake = await mistakeOf(actions, root, backup);
+    const source = await readUndoSource(mistake, selector, backup);
+    const overwrite = isOn('overwrite', invocation);
+    const routine = leaveOutRoutine(mistake, source, { selector, overwrite });
+    return { ...source, writes: mistake.writes, routine, actions };
   });
-  const { action, writes, values, outcomes } = read;
+  const { actions, writes, values, outcomes } = read;
   if (outcomes.size === 0) {
     const message = 'There is nothing to undo: those writes left no change in the selected keys.';
     throw new E2dError(message, { code: 'E2D_ACTION_UNKNOWN' });
   }
-  if (action?.isUndated) {
+  if (actions.some(({ isUndated }) => isUndated)) {
     context.warn(
       'These writes reached the backup late, so they may be only a part of the mistake, or ' +
         'include good ones. Check each key, and the actions next to this one in the list.',
     );
   }
   const [first = 0, last = 0] = [writes[0]?.revision, writes.at(-1)?.revision];
-  const name = typeof target === 'string' ? target : `${first - 1}..${last}`;
+  const names = 'since' in target ? [`${first - 1}..${last}`] : target;
+  const name = names.join(' ');
+  const headings = actions.map((action) => `${action.id}: ${describeAction(action, root)}`);
   const routine = describeRoutine(
     read.routine.filter(({ key }) => selector.matches(key)),
     { first, last },
@@ -79,9 +76,9 @@ export async function revert(
     name: 'undo',
     values,
     options: { selector, outcomes, deletesCreated: isOn('delete-created', invocation) },
-    heading: line('undo', action ? `${name}: ${describeAction(action, root)}` : name),
+    heading: (actions.length > 0 ? headings : names).map((text) => line('undo', text)).join(''),
     fields: { id: name, firstRevision: first, lastRevision: last, routineWrites: routine.json },
-    pinned: { args: [name, ...invocation.args], flags: [] },
+    pinned: { args: [...names, ...invocation.args], flags: [] },
     async review(keys) {
       const diffs = isOn('diff', invocation) ? await renderDiffs(keys, context) : [];
       return [...diffs, ...routine.render(listsAllKeys(invocation))];
@@ -90,6 +87,16 @@ export async function revert(
     epilogue: (keys) => describeWayBack(keys, given, invocation),
   };
   return applyKeys(task, context);
+}
+
+function describeCut(action: ListedAction, period: Mistake, root: string): string {
+  const [own, given] = [spanOf(action), spanOf(period)];
+  const whole = `${Math.min(own.first, given.first) - 1}..${Math.max(own.last, given.last)}`;
+  const problem = own.last < given.first ? 'begins just after' : 'has only a part of';
+  return (
+    `This period ${problem} the action ${action.id} (${describeAction(action, root)}). A period ` +
+    `starts after its first revision. To undo all of that action too, pass the period ${whole}.`
+  );
 }
 
 /** Names the writes that an ID leaves out, and the period that has them too. */

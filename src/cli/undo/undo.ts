@@ -11,18 +11,20 @@ import { mayNameObject, withObjectKeys } from '../snapshot/object-names.ts';
 import { readUntil, toPointInTime } from '../snapshot/point-in-time.ts';
 import { type GivenPoint, pointInTime } from '../snapshot/point-in-time-flags.ts';
 import { readFilter, readListedKeys, readSelector } from '../snapshot/read-selector.ts';
-import { printActions } from './list.ts';
+import { listFlags, printActions } from './list.ts';
 import { revert } from './revert.ts';
 import { revertFlags } from './revert-flags.ts';
 
-/** Lists recent actions, or reverts the one that the first argument names. */
+/** Lists recent actions, or reverts those that the arguments name. */
 export async function run(given: Invocation): Promise<number> {
   const listed = await readListedKeys(given);
   const [first = '', ...rest] = given.args;
-  const target = parseActionId(first) ? first : parsePeriod(first, given);
-  const args = target === null ? given.args : rest;
+  const ids = [...new Set(given.args.filter(parseActionId))];
+  const target = ids.length > 0 ? ids : parsePeriod(first, given);
+  const isPeriod = target !== null && 'since' in target;
+  const args = isPeriod ? rest : given.args.filter((argument) => !ids.includes(argument));
   checkUsage({ ...given, args }, target !== null);
-  if (target !== null && typeof target !== 'string') readSelector(given, [...args, ...listed]);
+  if (isPeriod) readSelector(given, [...args, ...listed]);
   const typed = await withLocalBackup({ ...given, args });
   return withBackupHistory(typed, async (history) => {
     const { invocation, problem } = await withObjectKeys(typed, history, { expectsObjects: true });
@@ -30,7 +32,7 @@ export async function run(given: Invocation): Promise<number> {
     const selector = readFilter(invocation, [...invocation.args, ...listed]);
     if (target === null) {
       const since = toPointInTime(commandFlag('since', invocation) as GivenPoint);
-      await printActions({ since, until: readUntil(invocation) }, selector, history, invocation);
+      await printActions({ since, until: readUntil(invocation) }, selector, history, typed);
       return 0;
     }
     refuseChangeInObserveMode(invocation, history);
@@ -56,7 +58,7 @@ function checkUsage(invocation: Invocation, isRevert: boolean): void {
     throw usageError(`${quoteRejected(other)} is not ${forms}. Pass a key with --key.`, invocation);
   }
   const misplaced = invocation.flags.given.find(({ option }) =>
-    isRevert ? ['since', 'until'].includes(option) : option in revertFlags,
+    isRevert ? listFlags.includes(option) : option in revertFlags,
   );
   if (misplaced !== undefined) {
     const problem = isRevert ? 'is only for the list' : 'needs an ID, or a period such as 10m..5m';

@@ -78,6 +78,7 @@ export async function checkConflicts(
   for (const object of objects()) {
     if (object.resource === resources.claims) await checkClaim(object, check);
     else if (object.resource === resources.volumes) addWarning(object.planned, volumeWarning);
+    else if (object.resource === resources.jobs) checkJob(object);
     else await checkDefinition(object, check);
   }
 }
@@ -244,6 +245,12 @@ function nodePortsOf(service: ObjectSummary | undefined) {
 
 const volumeWarning =
   "The backup does not have the volume's contents. Check that they still exist.";
+
+function checkJob({ planned }: PlannedObject): void {
+  if (planned.live !== undefined && !cancelsDeletion(planned)) return;
+  if (planned.stored.object?.status?.isFinished) return;
+  addWarning(planned, 'Unless the Job had finished, it will run again.');
+}
 
 async function checkClaim(claim: PlannedObject, check: Check): Promise<void> {
   const { planned } = claim;

@@ -93,13 +93,22 @@ const job = object('batch/v1', 'Job', `${apps}/migrate`, {
     template: { spec: { restartPolicy: 'Never', containers: [{ name: 'job', image: 'job' }] } },
   },
 });
+/** Nothing recreates these, because they have no owner. */
+const oneOffs = [
+  object('v1', 'Pod', `${prod}/debug`, {
+    spec: { containers: [{ name: 'debug', image: 'debug' }] },
+  }),
+  { ...job, metadata: { name: 'once', namespace: prod } },
+];
+const rotated = (value: string) =>
+  object('v1', 'Secret', `${apps}/rotated`, { data: { value: btoa(value) } });
 const ofChart = [configMap(`${apps}/mongo`), object(rbac, 'ClusterRole', 'undo-mongo'), job];
 /** Everything that the accidents damage, and that must be the same afterwards. */
 const watched = [
   [...pruned, stuck].map(namespaceOf),
   [forced, inUse].flatMap((name) => [volume(name), claim(name)]),
   [node, csiNode, definition('Gadget'), secret('good')],
-  ...[levels, gadgets, roles, applied('good'), inStuck, inPruned, ofChart],
+  ...[levels, gadgets, roles, applied('good'), inStuck, inPruned, ofChart, oneOffs],
 ].flat();
 
 /**
@@ -114,7 +123,7 @@ export async function undoAccidents(plane: ControlPlane): Promise<() => Promise<
   await causeAccidents(plane);
   await plane.isBackedUp();
   const bystanders = () =>
-    Promise.all([ofColleague, policy, namespaceOf(prod)].map((one) => api.get(one)));
+    Promise.all([ofColleague, policy, rotated(''), namespaceOf(prod)].map((one) => api.get(one)));
   const untouched = await bystanders();
   await refusesDangerousRestores(flags);
 
@@ -126,9 +135,14 @@ export async function undoAccidents(plane: ControlPlane): Promise<() => Promise<
     if (action === undefined) throw new Error(`No action has ${key}: ${JSON.stringify(actions)}`);
     return action;
   };
-  // Ten accidents, the colleague's change and the forced deletion. A stall can split one.
-  expect(actions.length, actions.map(({ summary }) => summary).join('\n')).toBeLessThanOrEqual(13);
+  // Eleven accidents, of which two have two parts, the colleague's change, the rotation and the forced
+  // deletion. A stall can split one.
+  expect(actions.length, actions.map(({ summary }) => summary).join('\n')).toBeLessThanOrEqual(17);
   expect(touching('clusterroles/undo-mongo').likelyWriter).toBe('helm');
+  expect(touching(`secrets/${apps}/rotated`)).toMatchObject({
+    likelyWriter: null,
+    changed: { length: 1 },
+  });
   expect(touching(`configmaps/${prod}/c1`).summary).toMatch(
     /^changed 5 objects .*created networkpolicies\/deny-all in undo-prod$/,
   );
@@ -148,9 +162,10 @@ export async function undoAccidents(plane: ControlPlane): Promise<() => Promise<
   await plane.controllerManager.stop();
   await plane.startControllerManager();
 
-  const [ofApply, ofPrune, ofClaim] = await Promise.all([
+  const [ofApply, ofPrune, ofOneOffs, ofClaim] = await Promise.all([
     undo(`configmaps/${prod}/c1`, '--delete-created', '--diff'),
-    undo('namespaces/undo-a'),
+    undo('namespaces/undo-a', touching('clusterroles/undo-1').id),
+    undo(`pods/${prod}/debug`, touching(`jobs/${prod}/once`).id),
     undo(`persistentvolumeclaims/${prod}/${inUse}`),
     undo(`persistentvolumeclaims/${prod}/${forced}`),
     undo(`${group}/levels/${prod}/l0`),
@@ -166,6 +181,7 @@ export async function undoAccidents(plane: ControlPlane): Promise<() => Promise<
   expect(ofPrune.match(/^ {2}\/registry\//gm), ofPrune).toHaveLength(16);
   expect(ofApply).toContain('To revert this undo: e2d undo');
   expect(ofPrune).not.toContain('To revert this undo');
+  expect(ofOneOffs).toContain('it will run again');
   expect(ofStuck).toMatch(/cancels its deletion.*undo\.test\/cleanup/);
   expect(ofClaim).toContain('Finalizers may already have destroyed');
   return async () => {
@@ -208,6 +224,8 @@ async function setUp(plane: ControlPlane): Promise<string> {
     pod,
     ofColleague,
     sameKey,
+    oneOffs,
+    rotated('leaked'),
   ].flat())
     await api.apply(one);
   for (const chain of [levels, [node, csiNode]]) {
@@ -255,13 +273,13 @@ async function causeAccidents(plane: ControlPlane): Promise<void> {
     await sleep(betweenActionsMs);
   };
   await Promise.all([
-    ...[...applied('wrong'), policy].map((one) => api.apply(one)),
+    ...[...applied('wrong'), policy, rotated('new')].map((one) => api.apply(one)),
     remove([...pruned.map(namespaceOf), ...roles]),
   ]);
   await api.apply(secret('typo'));
   await remove([namespaceOf(stuck)]);
   await patch(ofColleague, { data: { value: 'newer' } });
-  await remove([claim(inUse)]);
+  await remove([claim(inUse), ...oneOffs]);
   await api.delete(volume(forced));
   await patch(volume(forced), { metadata: { finalizers: null } });
   await remove([], [volume(forced)]);

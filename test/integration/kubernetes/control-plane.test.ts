@@ -115,7 +115,7 @@ describe.skipIf(!hasKubernetes)('a running control plane', () => {
   let expectAccidentsUndone: () => Promise<void>;
 
   test.skipIf(!hasHelm)(
-    'has ten accidents found with one command, and undone with one each',
+    'has eleven accidents found with one command, and undone with one each',
     async () => {
       expectAccidentsUndone = await undoAccidents(plane);
     },

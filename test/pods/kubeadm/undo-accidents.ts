@@ -70,7 +70,7 @@ async function undoVolumeDeletions(): Promise<void> {
 
 /** Returns the ID of the newest action that matches. The backup lags by a few seconds. */
 async function findAction(list: string, pattern: string): Promise<string> {
-  const [id = ''] = (await eventually(`{ ${list}\n} | grep '${pattern}'`)).split(' ');
+  const [id = ''] = (await eventually(`{ ${list} --all\n} | tac | grep '${pattern}'`)).split(' ');
   return id;
 }
 

@@ -3,11 +3,14 @@ import type {
   StoredRevision,
   WriteTimeRange,
 } from '../../../../machines/backup/change-log-segments.ts';
+import { mayBeMarked } from '../../../adapters/kubernetes/decode.ts';
 import { likelyWriter } from '../../../adapters/kubernetes/likely-writer.ts';
+import { resources } from '../../../adapters/kubernetes/resources.ts';
 import { type ObjectKey, parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
 import {
   containersOf,
   isHeartbeat,
+  isOneOff,
   isReaction,
   isReleaseRecord,
   isRoutineKey,
@@ -24,8 +27,6 @@ import { isReserved } from '../selector.ts';
 export const memoryMs = 60_000;
 /** A key that was written this often within `memoryMs` is a heartbeat or a counter. */
 const routineWrites = 5;
-/** An encrypted object hides its writer, so it gets the one of a write this shortly before. */
-const sameWriterMs = 2_000;
 /** A key with a lease that is deleted this soon after its last write is a lock. */
 const lockMs = 1_000;
 /** A write that reached the backup this late has no time to group it by. */
@@ -38,6 +39,8 @@ export interface Write {
   readonly kind: 'create' | 'change' | 'mark' | 'delete';
   /** It creates a key just after a deletion that looked routine. */
   readonly isReplacement?: true;
+  /** The size of the value. */
+  readonly bytes: number;
 }
 
 export type Role =
@@ -49,10 +52,13 @@ export type Role =
   | { readonly is: 'consequence'; readonly cause: string }
   | { readonly is: 'routine' };
 
-export type Source =
-  | { readonly kind: 'prefix'; readonly name: string }
-  | { readonly kind: 'writer'; readonly name: string }
-  | { readonly kind: 'deletion' | 'unknown'; readonly name?: undefined };
+export type Source = (
+  | { readonly kind: 'prefix' | 'writer'; readonly name: string }
+  | { readonly kind: 'deletion' | 'unknown'; readonly name?: undefined }
+) & {
+  /** Keeps writes apart that nothing else tells apart. See `scopeOf`. */
+  readonly scope?: string;
+};
 
 export interface ClassifiedWrite {
   readonly write: Write;
@@ -65,15 +71,27 @@ export interface ClassifiedWrite {
 interface Remembered {
   /** The times of the last few writes, the latest first. */
   readonly timesMs: readonly number[];
+  /** Likewise, but only the edits of an object, and not the changes of its status. */
+  readonly editsMs?: readonly number[];
   readonly content: ValueContent | undefined;
-  readonly isLeased: boolean;
-  readonly isRoutineDeletion: boolean;
+  readonly isLeased?: boolean;
+  readonly isRoutineDeletion?: boolean;
 }
 
 const routine: Role = { is: 'routine' };
-const deletion: Role = { is: 'step', source: { kind: 'deletion' } };
-const unknown: Role = { is: 'step', source: { kind: 'unknown' } };
-const byWriter = (name: string): Role => ({ is: 'step', source: { kind: 'writer', name } });
+const step = (source: Source): Role => ({ is: 'step', source });
+const byWriter = (name: string) => step({ kind: 'writer', name });
+export const restoreSource: Source = { kind: 'writer', name: 'e2d' };
+const byRestore = step(restoreSource);
+
+/**
+ * S39: without a writer, only their place suggests that two writes belong together. That is their
+ * namespace, or the empty string. Namespaces themselves, Pods and Jobs are kept apart from the rest.
+ */
+function scopeOf(object: ObjectKey): string {
+  const isApart = object.resource === resources.namespaces || isOneOff(object);
+  return `${object.namespace ?? ''}${isApart ? `/${object.resource}` : ''}`;
+}
 
 export function isUndated({ fromMs, toMs }: WriteTimeRange): boolean {
   return toMs - fromMs > maxDelayMs;
@@ -87,7 +105,6 @@ export class WriteClassifier {
   #older = new Map<string, Remembered>();
   #generationMs = -Infinity;
   #nowMs = 0;
-  #lastWriter = { role: unknown, atMs: -Infinity };
   /** The revision of each heartbeat's last undated renewal. */
   readonly #renewedAt = new Map<string, number>();
   #pausedAt = 0;
@@ -114,19 +131,32 @@ export class WriteClassifier {
     const classified: ClassifiedWrite[] = [];
     for (const { key, event, object } of parsed) {
       const kind = event.kind === 'delete' ? 'delete' : event.version === 1 ? 'create' : 'change';
+      const bytes = event.kind === 'put' ? event.value.length : 0;
       if (object !== null && isReaction(object, kind === 'create')) {
-        classified.push({ write: { key, revision, kind }, role: routine, event, pausedAt });
+        const { role, isMarked } = await this.#ofReaction(key, object, event, seen);
+        const write: Write = { key, revision, kind: isMarked ? 'mark' : kind, bytes };
+        classified.push({ write, role, event, pausedAt });
         continue;
       }
       const content = object && event.kind === 'put' ? await contentOf(event.value) : undefined;
+      const previous = this.#recall(key);
       let role: Role;
       if (object === null) role = inPrefix;
+      // The API server writes one key at a time, so this is a restore, or a deletion with etcdctl.
+      else if (events.length > 1)
+        role = content ? byRestore : step({ kind: 'deletion', scope: '/transaction' });
       else if (!content || content.markedAt) role = this.#ofDeletion(key, object, content, seen);
-      // The API server writes one key at a time, so this is a restore or an undo.
-      else if (events.length > 1) role = unknown;
-      else if (isReleaseRecord(object)) role = byWriter(undoRules.helm.manager);
-      else role = this.#ofPut(content, this.#recall(key)?.content, kind === 'create', seen);
-      const previous = this.#recall(key);
+      else role = this.#ofPut(object, content, previous?.content, kind === 'create', seen);
+      const isEdit = object && kind === 'change' && !content?.markedAt && role.is === 'step';
+      const editsMs = [...(isEdit ? [this.#nowMs] : []), ...(previous?.editsMs ?? [])];
+      // A heartbeat would keep its writer's action open, and hide all else that it writes.
+      if (
+        isEdit &&
+        role.is === 'step' &&
+        events.length === 1 &&
+        this.#isRecent(editsMs[routineWrites])
+      )
+        role = step({ ...role.source, scope: key });
       const isReplacement =
         previous?.isRoutineDeletion && this.#nowMs - (previous.timesMs[0] ?? 0) <= lockMs;
       classified.push({
@@ -134,6 +164,7 @@ export class WriteClassifier {
           key,
           revision,
           kind: content?.markedAt ? 'mark' : kind,
+          bytes,
           ...(isReplacement && { isReplacement }),
         },
         role,
@@ -143,7 +174,13 @@ export class WriteClassifier {
       const timesMs = [this.#nowMs, ...(previous?.timesMs ?? [])].slice(0, routineWrites);
       const isLeased = event.kind === 'put' && event.leaseId !== undefined;
       const isRoutineDeletion = !object && kind === 'delete' && role.is !== 'step';
-      this.#recent.set(key, { timesMs, content, isLeased, isRoutineDeletion });
+      this.#recent.set(key, {
+        timesMs,
+        editsMs: editsMs.slice(0, routineWrites),
+        content,
+        isLeased,
+        isRoutineDeletion,
+      });
     }
     return classified;
   }
@@ -170,6 +207,25 @@ export class WriteClassifier {
     return !isLeased && this.#isRecent(timesMs[routineWrites - 1]) ? 'routine' : 'step';
   }
 
+  /**
+   * Only the deletion of a Pod without a controller is a step, and that of a Job. A Job is deleted
+   * without a mark, so only its earlier value shows whether Kubernetes cleaned it up.
+   */
+  async #ofReaction(key: string, object: ObjectKey, event: StoredEvent, seen: WriteTimeRange) {
+    if (!isOneOff(object)) return { role: routine };
+    const isPut = event.kind === 'put';
+    const content =
+      isPut && (await mayBeMarked(event.value)) ? await contentOf(event.value) : undefined;
+    const isMarked = content?.markedAt !== undefined;
+    const mayBegin = isPut
+      ? isMarked && !content.hasController
+      : object.resource === resources.jobs;
+    const role = mayBegin ? this.#ofDeletion(key, object, content, seen) : routine;
+    if (isMarked) this.#recent.set(key, { timesMs: [this.#nowMs], content });
+    else for (const generation of [this.#recent, this.#older]) generation.delete(key);
+    return { role: role.is === 'step' ? role : routine, isMarked };
+  }
+
   #ofDeletion(
     key: string,
     object: ObjectKey,
@@ -183,17 +239,22 @@ export class WriteClassifier {
     if ((content ?? this.#recall(key)?.content)?.binding === 'reclaimed')
       return { is: 'consequence', cause: key };
     const isOld = content?.markedAt && seen.fromMs - Date.parse(content.markedAt) > memoryMs;
-    return isOld && !this.#recall(key) ? { is: 'consequence', cause: key } : deletion;
+    if (isOld && !this.#recall(key)) return { is: 'consequence', cause: key };
+    return step({ kind: 'deletion', scope: scopeOf(object) });
   }
 
   #ofPut(
+    object: ObjectKey,
     content: ValueContent,
     previous: ValueContent | undefined,
     isCreated: boolean,
     seen: WriteTimeRange,
   ): Role {
-    if (content.isEncrypted)
-      return this.#nowMs - this.#lastWriter.atMs <= sameWriterMs ? this.#lastWriter.role : unknown;
+    // Only a restore creates an object that is old already.
+    if (isCreated && seen.fromMs - Date.parse(content.createdAt ?? '') > memoryMs) return byRestore;
+    if (isReleaseRecord(object)) return byWriter(undoRules.helm.manager);
+    const unknown = step({ kind: 'unknown', scope: scopeOf(object) });
+    if (content.isEncrypted) return unknown;
     // Binding often follows in the second of the creation, so its manager cannot be told apart.
     if (content.binding === 'bound' && (isCreated || previous?.binding === 'unbound'))
       return routine;
@@ -204,9 +265,7 @@ export class WriteClassifier {
     if (isCreated ? content.hasController : isOfStatus) return routine;
     const writer = likelyWriter(content.ofContent ?? null, previous?.ofContent ?? null, seen);
     if (writer === null) return unknown;
-    if (undoRules.controllers.some((name) => name === writer)) return routine;
-    this.#lastWriter = { role: byWriter(writer), atMs: this.#nowMs };
-    return this.#lastWriter.role;
+    return undoRules.controllers.some((name) => name === writer) ? routine : byWriter(writer);
   }
 
   #recall(key: string): Remembered | undefined {

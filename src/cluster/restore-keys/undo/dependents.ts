@@ -3,7 +3,6 @@ import { resources } from '../../../adapters/kubernetes/resources.ts';
 import { parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
 import {
   containersOf,
-  isReaction,
   isRoutineKey,
   releaseOfRecord,
 } from '../../../adapters/kubernetes/undo-rules.ts';
@@ -72,24 +71,35 @@ export function withDependents(
   return found;
 }
 
-/** Returns the Jobs and Pods that Helm deleted during some writes. The list takes them for routine. */
+/**
+ * Returns the objects that Helm deleted during some writes. Its action lacks Jobs, Pods and what is
+ * in other namespaces, because only an object's value names its release.
+ */
 export async function deletedByHelm(
   writes: readonly Write[],
   histories: ReadonlyMap<string, KeyHistory>,
   root: string,
 ): Promise<readonly string[]> {
-  const releases = new Set(
-    writes.flatMap(({ key }) => releaseOfRecord(parseObjectKey(key, root)) ?? []),
-  );
-  if (releases.size === 0) return [];
-  const last = writes.at(-1)?.revision ?? 0;
+  const spans = new Map<string, { first: number; last: number }>();
+  for (const { key, revision } of writes) {
+    const release = releaseOfRecord(parseObjectKey(key, root));
+    if (release)
+      spans.set(release, { first: spans.get(release)?.first ?? revision, last: revision });
+  }
+  if (spans.size === 0) return [];
   const found: string[] = [];
-  for (const [key, { before, revisions }] of histories) {
-    const object = parseObjectKey(key, root);
-    if (!before || !object || !isReaction(object, false) || (revisions[0] ?? 0) > last) continue;
+  for (const [
+    key,
+    {
+      before,
+      revisions: [deletedAt = 0],
+    },
+  ] of histories) {
+    if (!before) continue;
     // A ReplicaSet inherits the annotations of its Deployment.
     if (ownersOf(before).length > 0) continue;
-    if (releases.has((await releaseOf(before.value)) ?? '')) found.push(key);
+    const span = spans.get((await releaseOf(before.value)) ?? '');
+    if (span && span.first <= deletedAt && deletedAt <= span.last) found.push(key);
   }
   return found;
 }

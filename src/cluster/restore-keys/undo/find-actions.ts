@@ -4,16 +4,17 @@ import { parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import type { SearchContext } from '../changes-after.ts';
 import type { Selector } from '../selector.ts';
-import type { Write } from './classify-writes.ts';
-import { type Action, ActionGrouper, idOf, isDeletion, parseActionId } from './group-actions.ts';
+import { memoryMs, type Write } from './classify-writes.ts';
+import { ActionGrouper, isDeletion, parseActionId, spanOf } from './group-actions.ts';
+import { type ListedAction, withIds, withoutCleanedUp } from './inspect-actions.ts';
 import { type Period, periodWrites } from './period-writes.ts';
 import { afterRevision, type MissingRevisions, startAfter } from './timeline-changes.ts';
 
 const restoreKeys = '"e2d snapshot restore-keys"';
 
 export interface ActionList {
-  /** The newest comes first. */
-  readonly actions: readonly Action[];
+  /** The oldest comes first. */
+  readonly actions: readonly ListedAction[];
   readonly gaps: readonly MissingRevisions[];
   /** Set if the period begins before the backup, or before the cluster's last restore. */
   readonly start: E2dEntry | undefined;
@@ -40,7 +41,7 @@ export async function listActions(
     for (const write of step.writes) grouper.add(write, step.seen);
   }
   const start = await startAfter(period.since, context);
-  return { actions: [...grouper.actions].reverse(), gaps, start, end };
+  return { actions: withIds(grouper.finish()), gaps, start, end };
 }
 
 /** The exact writes to undo. */
@@ -55,17 +56,40 @@ export async function findAction(
   id: string,
   root: string,
   context: SearchContext,
-): Promise<Action> {
+): Promise<ListedAction> {
   const { first = 1, last = 0 } = parseActionId(id) ?? {};
   const period = { since: afterRevision(first - 1), until: afterRevision(last) };
   const { actions } = await listActions(period, root, context);
-  const action = actions.find((one) => idOf(one) === id);
+  const found = actions.filter((one) => one.id === id);
+  // The list has left out the Jobs that Kubernetes cleaned up, so the undo does too.
+  const [action] = await withoutCleanedUp(found, root, context);
   if (action !== undefined) return action;
   throw new E2dError(
     `The backup has no action ${id}. The ID is mistyped, its changes have expired, or the ` +
       'cluster was restored since.',
     { code: 'E2D_ACTION_UNKNOWN' },
   );
+}
+
+/**
+ * Returns the actions of which a period has only some selected writes. That includes one whose first
+ * revision is the period's start, because an ID's numbers suggest a period that lacks that write.
+ */
+export async function findCutActions(
+  { since }: Period,
+  { writes, startMs, endMs }: Mistake & { readonly startMs: number },
+  { root, matches }: Selector,
+  context: SearchContext,
+): Promise<readonly ListedAction[]> {
+  const at = (timeMs: number) => ({ kind: 'time', timeMs }) as const;
+  const around = { since: at(startMs - memoryMs), until: at(endMs + memoryMs) };
+  const { first, last } = spanOf({ writes });
+  const isInside = ({ revision }: Write) => first <= revision && revision <= last;
+  return (await listActions(around, root, context)).actions.filter((action) => {
+    const selected = action.writes.filter(({ key }) => matches(key));
+    const isAtStart = since.kind === 'revision' && selected[0]?.revision === since.revision;
+    return isAtStart || (selected.some(isInside) && !selected.every(isInside));
+  });
 }
 
 export interface BackupEnd {
@@ -78,7 +102,7 @@ export async function findWrites(
   period: Period,
   selector: Selector,
   context: SearchContext & BackupEnd,
-): Promise<Mistake> {
+): Promise<Mistake & { readonly startMs: number }> {
   const start = await startAfter(period.since, context);
   if (start !== undefined) {
     const { takenAt, revision } = start.record;
@@ -88,7 +112,7 @@ export async function findWrites(
     );
   }
   const writes: Write[] = [];
-  let endMs = 0;
+  let [startMs, endMs] = [Infinity, 0];
   for await (const step of periodWrites(period, selector.root, context)) {
     if (step.kind === 'gap') {
       throw incompleteError(
@@ -107,10 +131,10 @@ export async function findWrites(
           'Give its ends as revisions from "e2d snapshot log".',
         );
       writes.push(write);
-      endMs = step.seen.toMs;
+      [startMs, endMs] = [Math.min(startMs, step.seen.toMs), step.seen.toMs];
     }
   }
-  if (writes.length > 0) return { writes, endMs };
+  if (writes.length > 0) return { writes, startMs, endMs };
   const [{ endsAt }, { until }] = [context, period];
   if (endsAt !== undefined && (until.kind !== 'revision' || until.revision > endsAt)) {
     throw new E2dError(

@@ -1,19 +1,27 @@
 import { createHash } from 'node:crypto';
 import type { WriteTimeRange } from '../../../../machines/backup/change-log-segments.ts';
 import { parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
-import { isReleaseRecord, undoRules } from '../../../adapters/kubernetes/undo-rules.ts';
-import { type ClassifiedWrite, isUndated, type Source, type Write } from './classify-writes.ts';
+import { holdsData, isReleaseRecord, undoRules } from '../../../adapters/kubernetes/undo-rules.ts';
+import {
+  type ClassifiedWrite,
+  isUndated,
+  restoreSource,
+  type Source,
+  type Write,
+} from './classify-writes.ts';
 
 /** A longer pause ends an action. kubectl and Helm limit their rate, unlike a script. */
 export const maxPauseMs = { prefix: 1_000, writer: 3_000, deletion: 3_000, unknown: 3_000 };
 /** Helm waits this long for hooks and deletions by default. */
 const helmTimeoutMs = 5 * 60_000;
+/** An object that is created again this soon after its deletion was replaced. */
+const replacementMs = 10 * 60_000;
 const checksumRange = 16 ** 6;
 const helm: Source = { kind: 'writer', name: undoRules.helm.manager };
 
 /** Writes that probably belong together. */
 export interface Action {
-  readonly source: Source;
+  source: Source;
   /** True if the backup learned of a part of it late. Its times then only say when that was. */
   isUndated: boolean;
   readonly startMs: number;
@@ -32,6 +40,10 @@ export function idOf({ writes, checksum }: Action): string {
   return `${writes[0]?.revision}-${writes.at(-1)?.revision}-${digits}`;
 }
 
+export function spanOf({ writes }: { readonly writes: readonly Write[] }) {
+  return { first: writes[0]?.revision ?? 0, last: writes.at(-1)?.revision ?? 0 };
+}
+
 export function parseActionId(id: string): { first: number; last: number } | null {
   const [, first, last] = /^(\d{1,15})-(\d{1,15})-[0-9a-f]{6}$/.exec(id) ?? [];
   return first === undefined ? null : { first: Number(first), last: Number(last) };
@@ -41,16 +53,30 @@ export function isDeletion({ kind }: Pick<Write, 'kind'>): boolean {
   return kind === 'delete' || kind === 'mark';
 }
 
+/** Returns the keys of an action by what it did to them in the end. */
+export function effectsOf({ writes }: Pick<Action, 'writes'>) {
+  const effects = new Map<string, 'deleted' | 'changed' | 'created'>();
+  for (const write of writes) {
+    const isNew =
+      (effects.get(write.key) ?? write.kind).startsWith('create') && !write.isReplacement;
+    effects.set(write.key, isDeletion(write) ? 'deleted' : isNew ? 'created' : 'changed');
+  }
+  const keys = { deleted: [] as string[], changed: [] as string[], created: [] as string[] };
+  for (const [key, effect] of effects) keys[effect].push(key);
+  return keys;
+}
+
 /** Groups classified writes, which it takes in order. */
 export class ActionGrouper {
-  /** The oldest comes first. */
-  readonly actions = new Set<Action>();
+  readonly #actions = new Set<Action>();
   readonly #root: string;
   /** The last action of each source. */
   readonly #open = new Map<string, Action>();
   readonly #markedBy = new Map<string, Action>();
   /** The actions that began with an update of a release record, by its key. */
   readonly #releases = new Map<string, Action>();
+  /** The namespaces in which each of Helm's actions wrote. */
+  readonly #namespaces = new Map<Action, Set<string>>();
 
   constructor(root: string) {
     this.#root = root;
@@ -72,7 +98,7 @@ export class ActionGrouper {
     if (role.is === 'expiry' && !running(role.source)) return;
     const action =
       (kind === 'delete' ? this.#resumeUninstall(key, atMs) : undefined) ??
-      (role.source.kind === 'deletion' ? running(helm) : undefined) ??
+      (role.source.kind === 'deletion' ? this.#ifIn(role.source, running(helm)) : undefined) ??
       running(role.source) ??
       this.#start(role.source, write, seen);
     const hash = createHash('sha256').update(`${revision} ${kind} ${key}`);
@@ -83,6 +109,56 @@ export class ActionGrouper {
     action.isUndated ||= isUndated(seen);
     action.writes.push(write);
     if (kind === 'mark') this.#markedBy.set(key, action);
+    if (nameOf(action.source) !== nameOf(helm)) return;
+    const namespaces = this.#namespaces.get(action) ?? new Set(['']);
+    this.#namespaces.set(action, namespaces.add(this.#namespaceOf(key)));
+  }
+
+  /** Returns all actions, the oldest first. Call it once, after the last write. */
+  finish(): readonly Action[] {
+    const lastOf = new Map<string, Action>();
+    for (const action of this.#actions) {
+      const earlier = lastOf.get(action.writes[0]?.key ?? '');
+      if (earlier !== undefined && this.#replaces(action, earlier)) {
+        this.#merge(earlier, action);
+        [earlier.source, earlier.endMs] = [action.source, action.endMs];
+      } else if (action.source.kind === 'deletion')
+        for (const { key } of action.writes) lastOf.set(key, action);
+    }
+    return [...this.#actions];
+  }
+
+  /**
+   * Tells whether an action creates exactly the objects that an earlier one deleted. S39: if either
+   * did more, the creation may be a repair, which an undo of the deletion must keep.
+   */
+  #replaces({ source, writes, startMs, isUndated }: Action, deletion: Action): boolean {
+    if (deletion.source.kind !== 'deletion' || source === restoreSource) return false;
+    if (isUndated || deletion.isUndated || startMs - deletion.endMs > replacementMs) return false;
+    if ((writes[0]?.revision ?? 0) < (deletion.writes.at(-1)?.revision ?? 0)) return false;
+    const deleted = new Set(deletion.writes.map(({ key }) => key));
+    const isCreation = ({ key, kind }: Write) =>
+      kind === 'create' &&
+      deleted.delete(key) &&
+      !holdsData(parseObjectKey(key, this.#root)?.resource ?? '');
+    return writes.every(isCreation) && deleted.size === 0;
+  }
+
+  #merge(action: Action, other: Action): void {
+    action.writes = action.writes.concat(other.writes);
+    action.checksum = (action.checksum + other.checksum) % checksumRange;
+    for (const content of other.contents) action.contents.add(content);
+    this.#actions.delete(other);
+    if (this.#open.get(nameOf(other.source)) === other) this.#open.delete(nameOf(other.source));
+  }
+
+  /** Returns an action of Helm if a deletion is in one of its namespaces, or cluster-scoped. */
+  #ifIn({ scope = '' }: Source, action: Action | undefined): Action | undefined {
+    return action && this.#namespaces.get(action)?.has(scope) ? action : undefined;
+  }
+
+  #namespaceOf(key: string): string {
+    return parseObjectKey(key, this.#root)?.namespace ?? '';
   }
 
   #running(
@@ -113,7 +189,7 @@ export class ActionGrouper {
       contents,
       checksum: 0,
     };
-    this.actions.add(action);
+    this.#actions.add(action);
     this.#open.set(nameOf(source), action);
     if (kind === 'change' && isReleaseRecord(parseObjectKey(key, this.#root)))
       this.#releases.set(key, action);
@@ -127,23 +203,24 @@ export class ActionGrouper {
     if (uninstall === undefined || atMs - uninstall.endMs > helmTimeoutMs) return undefined;
     if (!uninstall.writes.slice(1).every(isDeletion)) return undefined;
     const startOf = ({ writes }: Action) => writes[0]?.revision ?? 0;
-    const namespaceOf = (one: string) => parseObjectKey(one, this.#root)?.namespace;
-    for (const action of this.actions) {
-      if (action.source.kind !== 'deletion' || startOf(action) < startOf(uninstall)) continue;
-      if (!action.writes.some((write) => namespaceOf(write.key) === namespaceOf(key))) continue;
-      uninstall.writes = uninstall.writes.concat(action.writes);
-      uninstall.checksum = (uninstall.checksum + action.checksum) % checksumRange;
-      for (const content of action.contents) uninstall.contents.add(content);
-      this.actions.delete(action);
-      if (this.#open.get(nameOf(action.source)) === action)
-        this.#open.delete(nameOf(action.source));
-    }
+    const deletionsIn = (scope: string) =>
+      [...this.#actions].filter(
+        (action) =>
+          nameOf(action.source) === nameOf({ kind: 'deletion', scope }) &&
+          startOf(action) > startOf(uninstall),
+      );
+    const own = deletionsIn(this.#namespaceOf(key));
+    const pauseMs = maxPauseMs.deletion;
+    const alongside = deletionsIn('').filter(({ startMs, endMs }) =>
+      own.some((one) => startMs <= one.endMs + pauseMs && one.startMs <= endMs + pauseMs),
+    );
+    for (const action of [...own, ...alongside]) this.#merge(uninstall, action);
     uninstall.writes.sort((a, b) => a.revision - b.revision);
     this.#open.set(nameOf(helm), uninstall);
     return uninstall;
   }
 }
 
-function nameOf({ kind, name = '' }: Source): string {
-  return `${kind} ${name}`;
+function nameOf({ kind, name = '', scope = '' }: Source): string {
+  return `${kind} ${scope} ${name}`;
 }

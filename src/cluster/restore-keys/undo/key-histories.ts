@@ -10,9 +10,10 @@ import { isKubernetesKey } from '../../../adapters/kubernetes/undo-rules.ts';
 import { contentAt } from '../../../adapters/kubernetes/value-content.ts';
 import { runWithPlan } from '../../backup/change-log/follow-plan.ts';
 import { latin1Of } from '../../backup/key-history/key-selection.ts';
+import type { SearchContext } from '../changes-after.ts';
 import type { LaterChange } from '../key-plan.ts';
 import { type KeyContext, readOnlyQuery } from '../request.ts';
-import { printableKey, selectorOf } from '../selector.ts';
+import { printableKey, type Selector, selectorOf } from '../selector.ts';
 import { readStoredValues, type StoredValue, VersionKeeper } from '../stored-values.ts';
 import { afterRevision, timelineChanges } from './timeline-changes.ts';
 
@@ -43,15 +44,7 @@ export async function readKeyHistories(
 ): Promise<ReadonlyMap<string, KeyHistory>> {
   const selector = selectorOf({ names: [...written.keys()].map(printableKey) });
   const since = afterRevision(first - 1);
-  const from = await snapshotBefore(first, context);
-  const query = readOnlyQuery(
-    { kind: 'revision', revision: first - 1, ...(from && { from }) },
-    context,
-  );
-  const { values, plan } = await runWithPlan(context.backup, query, (chosen) =>
-    readStoredValues(chosen, selector, context),
-  );
-  for (const warning of plan.warnings) context.warn(warning);
+  const values = await readValuesBefore(first, selector, context);
   const histories = new Map<string, KeyHistory>();
   for (const [key, revisions] of written)
     histories.set(key, {
@@ -78,8 +71,26 @@ export async function readKeyHistories(
   return histories;
 }
 
+/** Returns the selected keys as they were just before a revision of the cluster's timeline. */
+export async function readValuesBefore(
+  first: number,
+  selector: Selector,
+  context: SearchContext & Pick<KeyContext, 'warn'>,
+): Promise<ReadonlyMap<string, StoredValue>> {
+  const from = await snapshotBefore(first, context);
+  const query = readOnlyQuery(
+    { kind: 'revision', revision: first - 1, ...(from && { from }) },
+    context,
+  );
+  const { values, plan } = await runWithPlan(context.backup, query, (chosen) =>
+    readStoredValues(chosen, selector, context),
+  );
+  for (const warning of plan.warnings) context.warn(warning);
+  return values;
+}
+
 /** A revision alone can be ambiguous after a rollback. */
-async function snapshotBefore(first: number, context: KeyContext): Promise<string | undefined> {
+async function snapshotBefore(first: number, context: SearchContext): Promise<string | undefined> {
   for await (const step of timelineChanges(afterRevision(first - 1), context)) {
     if (step.kind === 'change')
       return step.history.snapshots.find(({ record }) => record.revision < first)?.id;

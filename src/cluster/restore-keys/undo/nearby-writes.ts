@@ -1,6 +1,7 @@
 import type { SearchContext } from '../changes-after.ts';
+import type { RestoreOptions } from '../key-plan.ts';
 import { type ClassifiedWrite, commonPrefix, type Write } from './classify-writes.ts';
-import { type Action, maxPauseMs } from './group-actions.ts';
+import { type Action, maxPauseMs, spanOf } from './group-actions.ts';
 import { periodWrites } from './period-writes.ts';
 import type { UndoSource } from './undo-source.ts';
 
@@ -10,7 +11,7 @@ const marginMs = 5_000;
 type TimedWrite = Pick<ClassifiedWrite, 'write' | 'role'> & { readonly atMs: number };
 
 /** The writes that an action lacks, although the same mistake may have made them. Both in order. */
-export interface NearbyWrites {
+interface NearbyWrites {
   /** The deletions of keys that the action then created again. They are undone with it. */
   readonly deletions: readonly Write[];
   /** Nothing tells these from the writes of other clients, so they are only named. */
@@ -18,7 +19,7 @@ export interface NearbyWrites {
 }
 
 /** Finds the other writes in the burst of an action outside Kubernetes, under its prefixes. */
-export async function findNearbyWrites(
+async function findNearbyWrites(
   { source, writes, startMs, endMs }: Action,
   root: string,
   context: SearchContext,
@@ -55,11 +56,59 @@ export async function findNearbyWrites(
   };
 }
 
+/** Joins actions and the deletions before them into one mistake. */
+export async function mistakeOf(actions: readonly Action[], root: string, context: SearchContext) {
+  const [own, routine] = [new Map<string, Write>(), new Map<string, Write>()];
+  const add = (all: Map<string, Write>, writes: readonly Write[]) => {
+    for (const write of writes) all.set(`${write.revision} ${write.key}`, write);
+  };
+  for (const action of actions) {
+    const nearby = await findNearbyWrites(action, root, context);
+    add(own, [...nearby.deletions, ...action.writes]);
+    add(routine, nearby.routine);
+  }
+  for (const name of own.keys()) routine.delete(name);
+  return {
+    actions,
+    writes: inOrder([...own.values()]),
+    routine: inOrder([...routine.values()]),
+    endMs: Math.max(...actions.map(({ endMs }) => endMs)),
+  };
+}
+
+/**
+ * S39: removes the keys from `source` that other clients may own, unless the operator names them.
+ * Returns the writes that the undo leaves out, in order.
+ */
+export function leaveOutRoutine(
+  { actions, writes, routine }: Awaited<ReturnType<typeof mistakeOf>>,
+  source: UndoSource,
+  { selector: { isNamed }, overwrite }: Pick<RestoreOptions, 'selector' | 'overwrite'>,
+): readonly Write[] {
+  const locks = actions
+    .flatMap((action) => releasedLocks(action, source))
+    .filter(({ key }) => !isNamed(key));
+  for (const { key } of locks) source.values.delete(key);
+  const recreated = recreatedKeys(writes, routine);
+  for (const [key, revision] of recreated) {
+    const isDuringAction = revision < spanOf({ writes }).last;
+    if (isDuringAction && !isNamed(key) && !overwrite) source.values.delete(key);
+  }
+  // A key is listed either in the plan or as left out.
+  return inOrder(
+    [...routine, ...locks].filter(({ key }) => !(recreated.has(key) && source.values.has(key))),
+  );
+}
+
+function inOrder(writes: readonly Write[]): readonly Write[] {
+  return writes.toSorted((a, b) => a.revision - b.revision);
+}
+
 /**
  * S39: returns the deletions that may be the release of a lock, if the action has other writes too.
  * A restored lock would block its clients for as long as its former holder keeps the lease.
  */
-export function releasedLocks(
+function releasedLocks(
   { source, writes }: Action,
   { values, outcomes }: UndoSource,
 ): readonly Write[] {
@@ -79,7 +128,7 @@ export function releasedLocks(
  * Returns the keys that an action deleted and a routine write created again, with its revision.
  * S39: that write may be of the key's own client, so it does not become a part of the action.
  */
-export function recreatedKeys(
+function recreatedKeys(
   own: readonly Write[],
   routine: readonly Write[],
 ): ReadonlyMap<string, number> {

@@ -77,7 +77,7 @@ test('S39: undoes a burst among ordinary writes, and keeps the later updates', a
   await backup.hasStored(Number(header.revision));
   const { out } = await undo();
   const [, id = ''] =
-    /^(\S+) .* deleted 14 keys .* changed 26 keys .* under \/shop\/items\/$/m.exec(out) ?? [];
+    /^(\S+) .* !! deleted 14 keys .* changed 26 keys under \/shop\/items\/$/m.exec(out) ?? [];
   expect(out.split('\n').length, out).toBeLessThan(10);
   const result = await undo(id, '--yes');
   expect(result).toMatchObject({ exit: 1, out: 'Reverted 34 keys, skipped 0, and refused 6.\n' });

@@ -61,7 +61,7 @@ test('an ID from before a rollback is refused', async () => {
 
 const change = (key: string, value: string, fields = {}) =>
   putOf(key, value, { version: 2, ...fields });
-const newestId = (list: string) => /^\d+-\d+-\w+/m.exec(list)?.[0] ?? '';
+const newestId = (list: string) => list.match(/^\d+-\d+-\w+/gm)?.at(-1) ?? '';
 
 test('S39: a key with a lease that a mistake has replaced does not count as created', async () => {
   const changes = {
@@ -166,7 +166,7 @@ test('S39: writes from a stop of the backup have no time, and are not grouped', 
   const before = { '/a': 'a', '/b': 'b', '/c': 'c', '/d': 'd' };
   const { undo, written } = await backupOf([start(0, 10), before, changes]);
   const { out, err } = await undo('--since', '10');
-  expect(out).toMatch(/^13-14-\w+ +\S+Z .*\n12-12-\w+ +unknown .*\n11-11-\w+ +unknown .*\n$/m);
+  expect(out).toMatch(/^11-11-\w+ +unknown .*\n12-12-\w+ +unknown .*\n13-14-\w+ +[\d:]+ .*\n$/m);
   expect(err).toContain('their time is unknown');
   expect((await undo(idOf(out, '/b'), '--yes')).err).toContain('only a part of the mistake');
   expect(written).toEqual({ '/b': 'b' });
@@ -209,7 +209,7 @@ test('S39: restore-keys writes the others if a key is ambiguous, and pins no com
   expect(written).toEqual({ '/a': 'a' });
 });
 
-test('a Helm release comes back with its own Jobs and Pods, and no others', async () => {
+test('a Helm release comes back with its own Jobs, Pods and objects elsewhere, and no others', async () => {
   const objectOf = (release?: string) => {
     const annotations = release && {
       'meta.helm.sh/release-namespace': 'apps',
@@ -220,18 +220,24 @@ test('a Helm release comes back with its own Jobs and Pods, and no others', asyn
   const record = '/registry/secrets/apps/sh.helm.release.v1.db.v1';
   const [job, pod] = ['/registry/jobs/apps/job', '/registry/pods/apps/pod'];
   const [hook, other] = ['/registry/jobs/apps/hook', '/registry/jobs/apps/other'];
-  const later = '/registry/jobs/apps/later';
+  const [later, role] = ['/registry/jobs/apps/later', '/registry/roles/other/role'];
   const before = {
     ...{ [record]: objectOf(), [hook]: objectOf(), [other]: objectOf('web') },
     ...{ [job]: objectOf('db'), [pod]: objectOf('db'), [later]: objectOf('db') },
+    [role]: objectOf('db'),
   };
-  const deletions = [hook, job, pod, other, record, later].map((key, at) => [at + 2, del(key)]);
+  const deletions = [hook, job, pod, other, role, record, later].map((key, at) => [
+    at + 2,
+    del(key),
+  ]);
   const changes = { 1: change(record, objectOf()), ...Object.fromEntries(deletions) };
   const { undo, setLive } = await backupOf([start(0, 10), before, changes]);
   setLive('/registry/namespaces/apps', objectOf());
-  const { out } = await undo(newestId((await undo('--since', '10')).out), '--dry-run', '--json');
+  setLive('/registry/namespaces/other', objectOf());
+  const [id = ''] = /^\S+(?= .* helm )/m.exec((await undo('--since', '10')).out) ?? [];
+  const { out } = await undo(id, '--dry-run', '--json');
   expect(JSON.parse(out).keys).toMatchObject(
-    [record, job, pod].map((name) => ({ name, action: 'create' })),
+    [role, record, job, pod].map((name) => ({ name, action: 'create' })),
   );
 });
 

@@ -136,6 +136,8 @@ const update = (key: string, fields: object | string) => {
     version: 2,
   });
 };
+const create = (key: string, fields: object) => ({ ...update(key, fields), version: 1 });
+const now = (event: StoredEvent): [number, StoredEvent] => [0, event];
 const by = (manager: string, second: number, subresource?: string) => ({
   metadata: { managedFields: [{ manager, time: timeOf(second), subresource }] },
 });
@@ -174,14 +176,80 @@ test.each<[string, [second: number, StoredEvent][], string[]]>([
     ['unknown 2'],
   ],
   [
-    'two writers at the same time are told apart, and an encrypted object gets the last one',
+    'two writers at the same time are told apart, and S39: the writer of an encrypted object stays unknown',
     [
       [0, update('configmaps/a/b', by('one', 0))],
       [0, update('configmaps/a/c', by('two', 0))],
       [1, update('configmaps/a/d', by('one', 1))],
       [1, update('secrets/a/e', encrypted)],
     ],
-    ['one 1,3,4', 'two 2'],
+    ['one 1,3', 'two 2', 'unknown 4'],
+  ],
+  [
+    'S39: writes without a writer are grouped by namespace, and namespaces with each other',
+    [
+      ...['secrets/a/b', 'secrets/c/b', 'secrets/a/c'].map((key) => now(update(key, encrypted))),
+      ...['roles/a/b', 'roles/c/b', 'clusterroles/b'].map((key) => now(del(key))),
+      ...['namespaces/d', 'namespaces/e'].map((key) => now(mark(key, 0))),
+    ],
+    ['unknown 1,3', 'unknown 2', 'deletion 4', 'deletion 5', 'deletion 6', 'deletion 7,8'],
+  ],
+  [
+    'S39: a deletion joins an action of Helm only in its namespace, or if it is cluster-scoped',
+    [
+      update(release, encrypted),
+      ...[del('roles/apps/a'), del('roles/other/a'), del('clusterroles/a')],
+      mark('namespaces/other', 0),
+    ].map(now),
+    ['helm 1,2,4', 'deletion 3', 'deletion 5'],
+  ],
+  ['the controllers of k3s only react', [[0, update('configmaps/a/b', by('k3s', 0))]], []],
+  [
+    'a quick heartbeat does not take in the other writes of its writer',
+    [
+      ...[0, 1, 2, 3, 4, 9, 11, 13].map((second): [number, StoredEvent] => [
+        second,
+        update('configmaps/a/beat', { ...by('sync', second), data: second }),
+      ]),
+      [13, update('configmaps/a/other', by('sync', 13))],
+    ],
+    ['sync 1,2,3,4,5', 'sync 6,7,8', 'sync 9'],
+  ],
+  [
+    'the deletion of a Pod without a controller is an action from its mark on',
+    [
+      mark('pods/a/bare', 30),
+      update('pods/a/owned', {
+        metadata: { deletionTimestamp: timeOf(30), ownerReferences: [{ controller: true }] },
+      }),
+      ...[mark('pods/a/bare', 0), del('pods/a/bare'), del('pods/a/owned')],
+    ].map(now),
+    ['deletion 1'],
+  ],
+  [
+    'a deletion and the creation of the same objects are one action',
+    [
+      [0, del('deployments/a/b')],
+      [90, create('deployments/a/b', by('sync', 90))],
+    ],
+    ['sync 1,2'],
+  ],
+  [
+    'S39: a repair, a new claim and a restore are not a part of the deletion',
+    [
+      ...['roles/a/b', 'roles/a/c', 'roles/b/b', 'persistentvolumeclaims/c/b', 'roles/d/b'].map(
+        (key) => now(del(key)),
+      ),
+      [90, create('roles/a/b', by('some', 90))],
+      [90, create('roles/b/b', by('more', 90))],
+      [90, create('roles/b/c', by('more', 90))],
+      [90, create('persistentvolumeclaims/c/b', by('claim', 90))],
+      [90, create('roles/d/b', { metadata: { creationTimestamp: timeOf(0) } })],
+    ],
+    [
+      ...['deletion 1,2', 'deletion 3', 'deletion 4', 'deletion 5'],
+      ...['some 6', 'more 7,8', 'claim 9', 'e2d 10'],
+    ],
   ],
   [
     'binding and reclaiming a volume are no actions, but other deletions of one are',
@@ -210,7 +278,7 @@ test.each<[string, [second: number, StoredEvent][], string[]]>([
         update('persistentvolumes/c', volume('Bound', 'Delete', { deletionTimestamp: timeOf(9) })),
       ],
     ],
-    ['unknown 1,2', 'deletion 7,8'],
+    ['unknown 1', 'unknown 2', 'deletion 7,8'],
   ],
   [
     'the contents of a namespace are no action of their own',
@@ -264,10 +332,12 @@ async function actionsOf(events: readonly (readonly [WriteTimeRange, StoredEvent
     const change = { revision: index + 1, seen, leases: [], events: [event] };
     for (const write of await classifier.classify(change)) grouper.add(write, seen);
   }
-  return [...grouper.actions].map(
-    ({ source, writes }) =>
-      `${source.name ?? source.kind} ${writes.map(({ revision }) => revision)}`,
-  );
+  return grouper
+    .finish()
+    .map(
+      ({ source, writes }) =>
+        `${source.name ?? source.kind} ${writes.map(({ revision }) => revision)}`,
+    );
 }
 
 test('S39: writes that reached the backup late are not grouped', async () => {
@@ -283,9 +353,23 @@ test('S39: heartbeats separate the late writes of Kubernetes, and a delay alone 
     ...[update(release, encrypted), one, one, del('secrets/apps/db'), one, one, del(release)],
   ].map((event) => [at(0, 600), event] as const);
   expect(await actionsOf([[at(0), del('clusterroles/a')], ...late])).toEqual([
-    'deletion 1,4,6',
+    'deletion 1,6',
+    'deletion 4',
     'deletion 9',
     'helm 10,13,16',
+  ]);
+});
+
+test('a transaction is one action in any number of namespaces', async () => {
+  const [classifier, grouper] = [new WriteClassifier('/registry'), new ActionGrouper('/registry')];
+  const keys = ['roles/a/b', 'roles/c/d'];
+  for (const [index, events] of [keys.map(del), keys.map((key) => create(key, {}))].entries()) {
+    const change = { revision: index + 1, seen: at(0), leases: [], events };
+    for (const write of await classifier.classify(change)) grouper.add(write, at(0));
+  }
+  expect(grouper.finish()).toMatchObject([
+    { source: { kind: 'deletion' }, writes: { length: 2 } },
+    { source: { name: 'e2d' }, writes: { length: 2 } },
   ]);
 });
 
