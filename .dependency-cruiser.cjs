@@ -14,6 +14,7 @@ const layerRules = layers.map((layer, index) => ({
  * and that includes types.
  */
 const subjectRows = [
+  ['unmanaged-restore'],
   ['adoption', 'auto-scaling', 'backup-only', 'control-files', 'k8s-endpoints', 'usage'],
   ['recovery', 'restore-keys', 'rolling-restart'],
   ['restore'],

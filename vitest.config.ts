@@ -16,7 +16,7 @@ const integrationTests = 'test/integration/**/*.test.ts';
 /** These take minutes, or need more than Node.js, git and apt. */
 const faultTests = [
   '{docs,kubernetes,linearizability,packaging}/*',
-  'cluster/{adoption,recovery,restore}/*',
+  'cluster/{adoption,recovery,restore,unmanaged-restore}/*',
   'node/shadow/*',
   'cli/snapshot-restore',
   'e2db/failover',

@@ -5,7 +5,7 @@ import type { SnapshotEntry } from './snapshot-entry.ts';
 import { areInSameHistory, type E2dEntry, isE2dEntry } from './snapshot-order.ts';
 
 /** A state to export: a snapshot, and the revision that its changes lead to. */
-interface ExportedPoint {
+export interface ExportedPoint {
   readonly entry: SnapshotEntry;
   readonly revision: number;
 }

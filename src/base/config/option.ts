@@ -54,6 +54,7 @@ export type Group =
   | 'Logging'
   | 'Node selection'
   | 'Remote node'
+  | 'With --unmanaged'
   | 'Connection to etcd'
   | 'Backup keys'
   | 'etcd binaries'

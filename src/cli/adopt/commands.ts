@@ -3,7 +3,11 @@ import { option } from '../../base/config/option.ts';
 import type { Command } from '../command.ts';
 import { nodeSelectionFlags, ownEtcd, pick, store } from '../common-flags.ts';
 
-const unitName = matching(/^[A-Za-z0-9][A-Za-z0-9:_.@-]{0,200}$/, 'a systemd unit name', 'NAME');
+export const unitName = matching(
+  /^[A-Za-z0-9][A-Za-z0-9:_.@-]{0,200}$/,
+  'a systemd unit name',
+  'NAME',
+);
 const planFlags = {
   'dry-run': option(toggle, { help: 'show the plan and change nothing' }),
   yes: option(toggle, { help: 'skip the confirmation' }),

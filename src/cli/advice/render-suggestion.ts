@@ -63,6 +63,8 @@ function e2dCommand({ name, node, isInPod, flags }: E2dSuggestion, reader: Reade
   const accepted = reader.commands.find(({ words }) => words.join(' ') === name)?.flags ?? {};
   const applies = (option: string) => {
     if (!(option in accepted) || flags.includes(option)) return false;
+    // With --unmanaged, this flag names etcd's directory, and not that of a node.
+    if (option === 'data-dir' && flags.includes('unmanaged')) return false;
     // Directories and files may differ on another machine.
     if (node === 'other') return option === 'cluster-name';
     if (option === storeOption) return name !== 'run';

@@ -33,8 +33,8 @@ export async function askNodeStatus(node: NodeAddress, options: AskOptions): Pro
   throw backupOnlyError(
     formatNodeAddress(node),
     'To write keys from the backup, pass --etcd-endpoints to "e2d snapshot restore-keys" or ' +
-      '"e2d snapshot get-key". To roll back, restore a file from "e2d snapshot get" with your ' +
-      'own tools.',
+      '"e2d snapshot get-key". To roll back or restore that etcd, run ' +
+      '"e2d restore POINT --unmanaged" on the machine of a member.',
   );
 }
 

@@ -111,7 +111,7 @@ async function explainAbsence(socketPath: string, problem: unknown): Promise<nev
 }
 
 /** No process listens on the control socket, and nothing says why. */
-class NoSocketError extends E2dError {}
+export class NoSocketError extends E2dError {}
 
 interface Transport {
   /** The socket path or `host:port`, for error messages. */

@@ -11,6 +11,7 @@ import {
   tls,
 } from '../common-flags.ts';
 import { pointInTimeFlags } from '../snapshot/point-in-time-flags.ts';
+import { unmanagedFlags } from './unmanaged/flags.ts';
 
 const requestFlags = {
   yes: option(toggle, { help: 'skip the confirmation; requires --lineage' }),
@@ -31,10 +32,21 @@ export const restoreCommands: readonly Command[] = [
     summary: 'roll the whole cluster back, or restore it after losing all disks',
     flags: {
       'call-off': option(toggle, {
-        help: 'cancel a pending restore, even if the node that started it is permanently lost',
+        help:
+          'cancel a pending restore, even if the node that started it is permanently lost. ' +
+          'With --unmanaged, return to the old data',
       }),
       ...pointInTimeFlags,
       ...requestFlags,
+      lineage: option(text, {
+        help:
+          'current lineage ID, as shown by --dry-run; required with --yes. With --unmanaged, the ' +
+          "backup's lineage to restore from",
+      }),
+      unmanaged: option(toggle, {
+        help: "restore this machine's member of an etcd that e2d does not run",
+      }),
+      ...unmanagedFlags,
       ...nodeSelectionFlags,
       ...store,
       ...decryptionKeyFlags,
@@ -53,6 +65,10 @@ export const restoreCommands: readonly Command[] = [
       {
         does: 'Restore without confirmation, in a script',
         line: 'e2d restore latest --yes --lineage 8a176e87b228bca3.0-f50f59580f95f6e9',
+      },
+      {
+        does: 'Restore an etcd that e2d only backs up, such as that of kubeadm',
+        line: 'e2d restore latest --unmanaged',
       },
     ],
     load: () => import('./restore.ts'),

@@ -1,3 +1,4 @@
+import { E2dError } from '../../base/errors/e2d-error.ts';
 import {
   findRestoreTarget,
   needsLineageConfirmation,
@@ -12,11 +13,11 @@ import {
   askRunningOriginal,
   controlAddressOf,
 } from '../client/ask-reports.ts';
-import { askNode } from '../client/control-client.ts';
+import { askNode, NoSocketError } from '../client/control-client.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
-import { commandFlag, isOn } from '../own-flags.ts';
+import { commandFlag, isOn, usageError } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { readBackup } from '../snapshot/backup-history.ts';
 import { printWarnings, type StoreSession, withStore } from '../snapshot/session.ts';
@@ -30,6 +31,7 @@ import {
   nodeOf,
   throwIfNodeWouldRefuse,
 } from './submit-request.ts';
+import { unmanagedFlags } from './unmanaged/flags.ts';
 
 const previews = { approve: renderApproval, goBack: renderRollback, rebuild: renderRebuild };
 
@@ -39,6 +41,24 @@ const previews = { approve: renderApproval, goBack: renderRollback, rebuild: ren
  * its progress.
  */
 export async function run(invocation: Invocation): Promise<number> {
+  if (isOn('unmanaged', invocation)) return (await import('./unmanaged/run.ts')).run(invocation);
+  const stray = invocation.flags.given.find(({ option }) => option in unmanagedFlags);
+  if (stray !== undefined) throw usageError(`--${stray.option} requires --unmanaged.`, invocation);
+  return restoreThroughNode(invocation).catch((error: unknown) => {
+    throw withUnmanagedHint(error, invocation);
+  });
+}
+
+/** A machine without a node may have an etcd that e2d only backs up. */
+function withUnmanagedHint(error: unknown, invocation: Invocation): unknown {
+  if (!(error instanceof NoSocketError)) return error;
+  const { message, code, remedy = '', cause } = error;
+  const command = commandLineWith('--unmanaged', invocation, ['yes']);
+  const advice = `${remedy} If e2d does not run this etcd, and only backs it up, run: ${command}`;
+  return new E2dError(message, { code, remedy: advice, cause });
+}
+
+function restoreThroughNode(invocation: Invocation): Promise<number> {
   return inSession(invocation, async (session) => {
     if (isOn('call-off', invocation)) return callOff(invocation, session);
     const found = await findTarget(invocation, session);

@@ -2,8 +2,13 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { appendFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import type { StoredRevisions } from '../../../machines/backup/highest-revision.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
-import { type RevisionBump, revisionBumpFor } from '../../../machines/backup/revision-bump.ts';
+import {
+  type ExportedPoint,
+  type RevisionBump,
+  revisionBumpFor,
+} from '../../../machines/backup/revision-bump.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
 import { InvalidDatabase } from '../../adapters/etcd/data-dir/bolt-tree.ts';
@@ -42,6 +47,8 @@ import { printWarnings } from './session.ts';
 export interface BuildRequest extends Omit<FetchPlanRequest, 'binaries' | 'workDir'> {
   readonly invocation: Invocation;
   readonly onDefragment: (doneBytes: number, totalBytes: number) => void;
+  /** Chooses the revision of the file, in place of `--bump-revision`. */
+  readonly bump?: (point: ExportedPoint, stored: StoredRevisions) => RevisionBump;
 }
 
 export interface BuiltFile
@@ -60,7 +67,7 @@ export async function buildExport(plan: RestorePlan, request: BuildRequest): Pro
       cause,
     });
   };
-  const bytes = needsRebuild(plan, request.invocation)
+  const bytes = needsRebuild(plan, request)
     ? restoreSpaceForEntry(plan.entry, { withChanges: plan.ranges.length > 0 })
     : contentBytesOf(plan.entry);
   await requireSpaceForFile(request.to, bytes, 'the export');
@@ -81,7 +88,7 @@ type BuildContext = BuildRequest & Pick<FetchPlanRequest, 'workDir'>;
 async function build(plan: RestorePlan, context: BuildContext): Promise<BuiltFile> {
   const { entry } = plan;
   const { invocation, to: file, signal } = context;
-  const isRebuilt = needsRebuild(plan, invocation);
+  const isRebuilt = needsRebuild(plan, context);
   let stored: DatabaseState = { sizeBytes: 0, alarms: [] };
   const fetched = await fetchPlan(plan, {
     ...context,
@@ -105,12 +112,13 @@ async function build(plan: RestorePlan, context: BuildContext): Promise<BuiltFil
   return { ...sealed, ...bump, hasTrailer: true, verifiedRevision };
 }
 
-function needsRebuild(plan: RestorePlan, invocation: Invocation): boolean {
-  return plan.ranges.length > 0 || bumpAmount(invocation) !== undefined;
+function needsRebuild(plan: RestorePlan, request: BuildRequest): boolean {
+  return plan.ranges.length > 0 || bumpOf(request) !== undefined;
 }
 
-function bumpAmount(invocation: Invocation): number | undefined {
-  return commandFlag('bump-revision', invocation) as number | undefined;
+function bumpOf({ bump, invocation }: BuildRequest): BuildRequest['bump'] {
+  const amount = commandFlag('bump-revision', invocation) as number | undefined;
+  return amount === undefined ? bump : (point, stored) => revisionBumpFor(point, amount, stored);
 }
 
 async function prepare(
@@ -118,13 +126,11 @@ async function prepare(
   { verifiedRevision, verifiedDigest }: FetchedPlan,
   context: BuildContext,
 ): Promise<RevisionBump | null> {
-  const { invocation, to: file, workDir, backup, signal } = context;
+  const { to: file, workDir, backup, signal } = context;
   const { size } = await stat(file);
   await requireSpaceForFile(file, size);
-  const amount = bumpAmount(invocation);
   const point = { entry, revision: (await readDatabaseEnd(file)).revision };
-  const bump =
-    amount === undefined ? null : revisionBumpFor(point, amount, await readStoredRevisions(backup));
+  const bump = bumpOf(context)?.(point, await readStoredRevisions(backup)) ?? null;
   const onProgress = (share: number) => context.onDefragment(share * size, size);
   onProgress(0);
   const binaries = () => etcdFor(entry, context);

@@ -4,7 +4,6 @@ import {
   duration,
   file,
   integer,
-  matching,
   text,
   toggle,
 } from '../../base/config/kinds.ts';
@@ -24,6 +23,7 @@ import {
   store,
   tls,
 } from '../common-flags.ts';
+import { clusterToken, memberPairs } from './member-flags.ts';
 import { pointInTimeFlags, restorePoint, startPoint, untilFlag } from './point-in-time-flags.ts';
 import {
   includeExpiredFlag,
@@ -49,18 +49,6 @@ const lineage = option(text, {
 });
 
 const id: Argument = { name: 'ID' };
-
-/** `name=url,name=url`, in etcd's format. */
-const memberPairs = matching(
-  /^[A-Za-z0-9][\w.-]{0,62}=https?:\/\/[^,\s]+(,[A-Za-z0-9][\w.-]{0,62}=https?:\/\/[^,\s]+)*$/,
-  'NAME=PEER-URL pairs separated by commas, such as a=http://10.0.0.1:2380,b=http://10.0.0.2:2380',
-  'NAME=URL,...',
-);
-const clusterToken = matching(
-  /^[A-Za-z0-9][A-Za-z0-9._-]{3,39}$/,
-  '4 to 40 letters, digits, dots, dashes and underscores, starting with a letter or digit',
-  'TOKEN',
-);
 
 const showSecrets = {
   'show-secrets': option(toggle, { help: 'show the data of Secrets in the output of --yaml' }),

@@ -94,7 +94,7 @@ function save(output: string, invocation: Invocation, hangUp: AbortSignal): Prom
 }
 
 /** If a time or revision is refused, adds the full command for each point that the error offers. */
-function withCommands(error: unknown, invocation: Invocation): unknown {
+export function withCommands(error: unknown, invocation: Invocation): unknown {
   if (!(error instanceof E2dError) || error.restorePoints.length === 0) return error;
   if (pointInTimeOf(invocation) === null) return error;
   const { message, code, remedy = '', restorePoints, cause } = error;
@@ -145,7 +145,7 @@ function describePoint(entry: SnapshotEntry, changedAtMs?: number): string {
   return `${revision}${event} ${formatAge(Date.now() - atMs)} ago (${utcSeconds(atMs)})`;
 }
 
-async function describePlan(plan: RestorePlan, backup: BackupReader): Promise<string> {
+export async function describePlan(plan: RestorePlan, backup: BackupReader): Promise<string> {
   const { shown, changedAtMs } = await previewPlan(plan, backup);
   return describePoint(shown, changedAtMs);
 }

@@ -16,7 +16,7 @@ export type Supervisor =
   /** A supervisor that e2d cannot disable. `who` is a clause that describes it. */
   | { readonly kind: 'other'; readonly who: string };
 
-const manifestDirectory = '/etc/kubernetes/manifests';
+export const manifestDirectory = '/etc/kubernetes/manifests';
 
 /** PID 1 of a machine or container does not restart the processes that it inherits. */
 const initPid = 1;
@@ -73,16 +73,24 @@ export async function findDormantUnit(
   signal: AbortSignal,
 ): Promise<string | null> {
   if (!hasSystemd()) return null;
+  for (const name of await unitsMentioningEtcd()) {
+    const state = await propertyOf(name, 'UnitFileState', signal);
+    if (state === 'enabled' && (await settingsOf(name, signal)).includes(dataDir)) return name;
+  }
+  return null;
+}
+
+/** Lists the services whose files mention etcd, except templates and e2d's own. */
+export async function unitsMentioningEtcd(): Promise<readonly string[]> {
+  const units = new Set<string>();
   for (const directory of unitDirectories) {
     for (const name of await readdir(directory).catch(() => [])) {
       if (!name.endsWith('.service') || /^e2d(@|\.)|@\./.test(name)) continue;
       const text = await readFile(join(directory, name), 'utf8').catch(() => '');
-      if (!/etcd/i.test(text)) continue;
-      const state = await propertyOf(name, 'UnitFileState', signal);
-      if (state === 'enabled' && (await settingsOf(name, signal)).includes(dataDir)) return name;
+      if (/etcd/i.test(text)) units.add(name);
     }
   }
-  return null;
+  return [...units];
 }
 
 /** Returns the words in a unit's settings, its environment files and its etcd config file. */

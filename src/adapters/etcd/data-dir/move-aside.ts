@@ -28,6 +28,12 @@ export async function moveAside(
     .replaceAll(/^-|-$/g, '');
   const to = join(dataDir, `member.${time}.${slug === '' ? 'unknown' : slug}`);
   if (await isTaken(to)) throw moveAsideError(from, `${to} already exists`);
+  return moveMemberTo(dataDir, to);
+}
+
+/** Like `moveAside`, to a path in the data dir that the caller has chosen. */
+export async function moveMemberTo(dataDir: string, to: string): Promise<string | null> {
+  const from = join(dataDir, 'member');
   try {
     if (!(await isTaken(from)) || (await isVacant(dataDir))) return null;
     await oneMoveAtATime(dataDir, async () => {

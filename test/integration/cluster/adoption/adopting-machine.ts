@@ -104,6 +104,10 @@ export class AdoptingMachine {
       sort /run/expected | comm -23 - /run/found`);
   }
 
+  reboot(): Promise<void> {
+    return this.#machine.reboot();
+  }
+
   end(): Promise<void> {
     return this.#machine.end();
   }

@@ -1,0 +1,78 @@
+import { createHash } from 'node:crypto';
+import type { PeerAnswer } from '../../../machines/unmanaged-restore/answers.ts';
+import type { LocalCluster, NamedPeer } from '../../../machines/unmanaged-restore/members.ts';
+import { crc32c } from '../../adapters/etcd/data-dir/crc32c.ts';
+import { readDatabaseEnd } from '../../adapters/etcd/data-dir/database-end.ts';
+import { type KeyVersion, readVersionsAt } from '../../adapters/etcd/data-dir/database-keys.ts';
+import { readDatabaseMembers } from '../../adapters/etcd/data-dir/database-members.ts';
+import { readOwner } from '../../adapters/etcd/data-dir/wal-owner.ts';
+import { databaseOf, type UnmanagedMember, walOf } from './member.ts';
+
+/** The keys of a restore point. */
+export interface PointKeys {
+  readonly count: number;
+  /** Differs if any key does. */
+  readonly fingerprint: string;
+  /** The create revision and a checksum of each key that has no lease. */
+  readonly marks: ReadonlyMap<string, string>;
+}
+
+const markOf = ({ createRevision, value }: KeyVersion) => `${createRevision}:${crc32c(value, 0)}`;
+
+export async function readPointKeys(file: string): Promise<PointKeys> {
+  const { versions } = await readVersionsAt(file, {
+    revision: Infinity,
+    isWanted: () => true,
+    keep: (version) => ({ mark: markOf(version), isLeased: version.leaseId !== undefined }),
+  });
+  const hash = createHash('sha256');
+  const marks = new Map<string, string>();
+  for (const [key, { mark, isLeased }] of versions) {
+    hash.update(`${key.length}:${key}${mark};`);
+    if (!isLeased) marks.set(key, mark);
+  }
+  return { count: versions.size, fingerprint: hash.digest('hex'), marks };
+}
+
+/** Reads the IDs in a member's WAL. Null if it has no readable one. */
+export function readLocalOwner(member: UnmanagedMember) {
+  return readOwner(walOf(member)).catch(() => null);
+}
+
+/** Describes the cluster of this machine's data. Also returns the member's own addresses in it. */
+export async function readLocalCluster(
+  member: UnmanagedMember,
+  { answer, keys }: { readonly answer: PeerAnswer; readonly keys: PointKeys },
+): Promise<(LocalCluster & { readonly own: NamedPeer | null }) | null> {
+  const owner = await readLocalOwner(member);
+  const database = databaseOf(member);
+  const clusterId = owner?.clusterId ?? (answer.kind === 'etcd' ? answer.clusterId : null);
+  if (clusterId === null) return null;
+  const stored = (await retried(() => readDatabaseMembers(database))) ?? [];
+  const isRunning = answer.kind === 'etcd' && answer.clusterId === clusterId;
+  const voters = isRunning ? answer.members.filter(({ learner }) => !learner) : stored;
+  return {
+    clusterId,
+    isRunning,
+    voters: voters.filter(({ name }) => name !== ''),
+    own: stored.find(({ id }) => id === owner?.memberId) ?? null,
+    revision: (await retried(() => readDatabaseEnd(database)))?.revision ?? null,
+    hasBackupKeys: await retried(() => hasKeys(database, keys)),
+  };
+}
+
+/** An installer writes a few keys identically, so a tenth of them must match. */
+async function hasKeys(database: string, { marks }: PointKeys): Promise<boolean> {
+  const query = { revision: Infinity, isWanted: (key: string) => marks.has(key), keep: markOf };
+  const { versions } = await readVersionsAt(database, query);
+  const same = [...versions].filter(([key, mark]) => marks.get(key) === mark).length;
+  return same > 0 && same * 10 >= marks.size;
+}
+
+/** A running etcd may reuse a page during the read. Damage may be the reason for the restore. */
+async function retried<T>(read: () => Promise<T>): Promise<T | null> {
+  return read()
+    .catch(read)
+    .catch(read)
+    .catch(() => null);
+}

@@ -1,0 +1,70 @@
+import { basename } from 'node:path';
+import { isEtcdOn } from '../../adapters/etcd/process/adopt.ts';
+import { commandLines } from '../../adapters/etcd/process/proc.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { pause } from '../../base/clock/pause.ts';
+import { isFile } from '../../base/files/exists.ts';
+import { neverAborts } from '../adoption/restart.ts';
+import { hasSystemd, propertyOf, systemctl } from '../adoption/systemd.ts';
+import { isLocked } from '../restore/offline/is-locked.ts';
+import { dependentsOf, isUnitStopped, releaseUnit } from './etcd-service.ts';
+import { databaseOf, type UnmanagedMember } from './member.ts';
+import type { RestoreRecord } from './record.ts';
+import { controlPlaneOf, memberOfPod, readStaticPods, returnManifest } from './static-pods.ts';
+
+type Stopping = Pick<RestoreRecord, 'manifests' | 'dependents'>;
+
+/** Finds what a restore must stop and start, besides etcd's unit. */
+export async function findWhatStops(
+  member: UnmanagedMember,
+  signal: AbortSignal,
+): Promise<Stopping> {
+  const { supervisor, dataDir } = member;
+  const manifest = supervisor.kind === 'manifest' ? supervisor.path : null;
+  const pods = supervisor.kind === 'other' ? [] : await readStaticPods(manifest);
+  const etcd = new Set(manifest === null ? [] : [manifest]);
+  // The kubelet also runs a copy such as etcd.yaml.bak.
+  for (const pod of pods) if ((await memberOfPod(pod))?.dataDir === dataDir) etcd.add(pod.path);
+  return {
+    manifests: { controlPlane: controlPlaneOf(member, pods), etcd: [...etcd] },
+    dependents: supervisor.kind === 'unit' ? await dependentsOf(supervisor.name, signal) : [],
+  };
+}
+
+/** The lock also shows an etcd in a container, whose paths differ. */
+export async function isEtcdRunning(member: UnmanagedMember): Promise<boolean> {
+  const { supervisor, dataDir } = member;
+  if (supervisor.kind === 'unit' && !(await isUnitStopped(supervisor.name))) return true;
+  const database = databaseOf(member);
+  return (await isEtcdOn(dataDir)) || ((await isFile(database)) && (await isLocked(database)));
+}
+
+/** Gives etcd and the control plane back to their supervisors. It can be repeated. */
+export async function startMember({ member, manifests, dependents }: RestoreRecord): Promise<void> {
+  const paths = [...manifests.etcd, ...manifests.controlPlane];
+  if (member.supervisor.kind === 'unit') await releaseUnit(member.supervisor.name, dependents);
+  for (const path of paths) await returnManifest(path);
+  // The kubelet's cache may hold objects that the restore has discarded.
+  if (paths.length > 0 && hasSystemd() && (await kubeletState()) === 'active')
+    await systemctl(['try-restart', 'kubelet.service'], neverAborts);
+}
+
+function kubeletState(): Promise<string> {
+  return propertyOf('kubelet.service', 'ActiveState', neverAborts);
+}
+
+/** Before "kubeadm init" has configured it, the kubelet exits as soon as it starts. */
+export async function isKubeletRunning(signal: AbortSignal): Promise<boolean> {
+  const before = await kubeletPids();
+  if (before.length === 0) return false;
+  await pause(2_000, systemClock, signal);
+  return (await kubeletPids()).some((pid) => before.includes(pid));
+}
+
+async function kubeletPids(): Promise<readonly number[]> {
+  const pids: number[] = [];
+  for await (const { pid, args } of commandLines()) {
+    if (args.slice(0, 2).some((word) => basename(word) === 'kubelet')) pids.push(pid);
+  }
+  return pids;
+}
