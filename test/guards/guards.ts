@@ -38,6 +38,7 @@ import { splitGuards } from './split-guards.ts';
 import { streamGuards } from './stream-guards.ts';
 import { undoGuards } from './undo-guards.ts';
 import { undoneRestoreGuards } from './undone-restore-guards.ts';
+import { unmanagedRestoreGuards } from './unmanaged-restore-guards.ts';
 import { usageGuards } from './usage-guards.ts';
 import { verificationGuards } from './verification-guards.ts';
 import { versionGuards } from './version-guards.ts';
@@ -82,6 +83,7 @@ export const guards: readonly Guard[] = [
   ...disputeGuards,
   ...streamGuards,
   ...adoptionGuards,
+  ...unmanagedRestoreGuards,
   ...backupOnlyGuards,
   ...splitGuards,
   ...readinessGuards,

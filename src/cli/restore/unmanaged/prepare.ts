@@ -101,7 +101,7 @@ export async function prepareRestore(context: RestoreContext): Promise<PreparedR
   const old: readonly OldCluster[] = [point, ...point.lastKnown, ...(isOld ? [local] : [])];
   const inherited = earlier === null || earlier.stage === 'finished' ? [] : earlier.peers;
   const peers = [...members, ...old.flatMap(({ voters }) => voters), ...inherited];
-  const probed = await host.probe.all(peers);
+  const probed = await host.probe.all(peers.sort(byName));
   refuseUsedCommand({ point, local, own, clusterId, probed });
   return {
     ...{ point, local, own, members, membersFrom, incoming, clusterId, probed },
@@ -147,9 +147,11 @@ function membersFor(
       'Give each member its own name and peer URL in --initial-cluster.',
     );
   }
-  const members = choice.members.map(({ name, peerUrls }) => ({ name, peerUrls }));
+  const members = choice.members.map(({ name, peerUrls }) => ({ name, peerUrls })).sort(byName);
   return { members, membersFrom: choice.kind };
 }
+
+const byName = (a: NamedPeer, b: NamedPeer) => a.name.localeCompare(b.name);
 
 function flagFor(members: readonly NamedPeer[]): string {
   return `--initial-cluster ${shellQuote(initialClusterOf(members))}`;

@@ -16,7 +16,7 @@ const memberSources = {
 
 const textOf = (lines: readonly string[]) => `${lines.join('\n')}\n`;
 const namesOf = (members: readonly Pick<NamedPeer, 'name'>[]) =>
-  joinWithAnd([...new Set(members.map(({ name }) => name))]);
+  joinWithAnd([...new Set(members.map(({ name }) => name))].sort());
 
 export function renderPreview(prepared: PreparedRestore, record: RestoreRecord): string {
   const { point, own, members, membersFrom, probed, clusterId, etcdVersion } = prepared;
@@ -36,21 +36,21 @@ export function renderPreview(prepared: PreparedRestore, record: RestoreRecord):
     ...members.map(describe),
     ...(leftOut.length === 0 ? [] : ['Left out, and must stay stopped:', ...leftOut.map(describe)]),
     `Will be discarded: every write after revision ${point.revision}.`,
-    ...renderSteps(record),
+    describeStop(record),
+    record.old === null
+      ? 'This member has no data now.'
+      : `The old data will be kept in ${placesOf(member, record.old.place)}.`,
   ]);
 }
 
-function renderSteps({ member, manifests, dependents, outgoing }: RestoreRecord): string[] {
+function describeStop({ member, manifests, dependents }: RestoreRecord): string {
   const stopped = [
     ...[...manifests.controlPlane, ...manifests.etcd].map((path) => basename(path)),
     ...(member.supervisor.kind === 'unit' ? [member.supervisor.name, ...dependents] : []),
   ];
-  return [
-    stopped.length === 0
-      ? 'e2d has found no unit or static pod for this etcd, so it will not start it.'
-      : `Will stop: ${joinWithAnd(stopped)}, until no other cluster answers at these addresses.`,
-    `The current data will be kept in ${placesOf(member, outgoing)}.`,
-  ];
+  return stopped.length === 0
+    ? 'e2d has found no unit or static pod for this etcd, so it will not start it.'
+    : `Will stop: ${joinWithAnd(stopped)}, until no other cluster answers at a member's address.`;
 }
 
 function placesOf({ dataDir, walDir }: UnmanagedMember, place: string): string {
@@ -107,7 +107,8 @@ export function renderCallOff(record: RestoreRecord, isExchange: boolean): strin
   return textOf([
     `${own.name} will return to the data of cluster ${clusterId} in ${placesOf(member, incoming)}.`,
     'Will be discarded: every write since the restore. Revisions go back, so restart all clients.',
-    ...renderSteps(record),
+    describeStop(record),
+    `The restored data will be kept in ${placesOf(member, record.outgoing)}.`,
     ...others,
   ]);
 }

@@ -78,12 +78,14 @@ async function restore(context: RestoreContext): Promise<void> {
   const prepared = await prepareRestore(context);
   const { point, own, members, peers, incoming, clusterId } = prepared;
   const isKubernetes = [...point.keys.marks.keys()].some((key) => key.startsWith('/registry/'));
+  const base = await newRecord('restore', context);
   const draft: RestoreRecord = {
-    ...(await newRecord('restore', context)),
+    ...base,
     ...{ own, members, peers, incoming, clusterId },
-    old: null,
+    old: await oldDataFor(base, earlier, context),
     point: {
-      ...{ name: point.name, keys: point.keys.count },
+      name: point.name,
+      keys: point.keys.count,
       finalRevision: point.finalRevision,
       isKubernetes,
     },
@@ -172,7 +174,7 @@ function isUntouched({ stage, old, outgoing }: RestoreRecord): boolean {
 
 /** The way back leads past a restore that never started. */
 async function oldDataFor(
-  { outgoing }: RestoreRecord,
+  { outgoing }: Pick<RestoreRecord, 'outgoing'>,
   earlier: RestoreRecord | null,
   { member }: RestoreContext,
 ): Promise<RestoreRecord['old']> {

@@ -57,7 +57,8 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
   const revisionNow = async (): Promise<number> => (await get('n1', 'any')).header.revision;
   const untilServing = (urls = endpoints) =>
     machine.run(`until etcdctl --endpoints ${urls} endpoint health; do sleep 0.3; done`);
-  const finalRevisionIn = (output: string) => Number(/starting at revision (\d+)/.exec(output)?.[1]);
+  const finalRevisionIn = (output: string) =>
+    Number(/starting at revision (\d+)/.exec(output)?.[1]);
 
   /** Starts a command that keeps running, as in a terminal of its own. */
   async function start(command: string) {
@@ -103,7 +104,8 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
     const before = await machine.run(state);
     await machine.hasWritten(3);
     const refusal = await waitUntil(
-      async () => (await machine.fails(command)).match(/^Restore point: (\S+).*? lineage (\S+).*/ms),
+      async () =>
+        (await machine.fails(command)).match(/^Restore point: (\S+).*? lineage (\S+).*/ms),
       { what: 'the backup has the revision', withinMs: 60_000, everyMs: 1_000 },
     );
     point = { name: refusal[1] ?? '', lineage: refusal[2] ?? '', keys };
