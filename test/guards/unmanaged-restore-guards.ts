@@ -25,7 +25,7 @@ export const unmanagedRestoreGuards: readonly Guard[] = [
     file: 'machines/unmanaged-restore/answers.ts',
     find: "if (answer.kind !== 'etcd') return true;",
     without: "if (answer.kind !== 'etcd') return false;",
-    caughtBy: inDecisions('if two are silent'),
+    caughtBy: inDecisions('the old members that could form a quorum'),
   },
   {
     id: 'S2-unmanaged-wiped-members',

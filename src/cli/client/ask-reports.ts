@@ -34,7 +34,7 @@ export async function askNodeStatus(node: NodeAddress, options: AskOptions): Pro
     formatNodeAddress(node),
     'To write keys from the backup, pass --etcd-endpoints to "e2d snapshot restore-keys" or ' +
       '"e2d snapshot get-key". To roll back or restore that etcd, run ' +
-      '"e2d restore POINT --unmanaged" on the machine of a member.',
+      '"e2d restore POINT --unmanaged" as root where a member runs.',
   );
 }
 

@@ -5,7 +5,7 @@ import { systemClock } from '../../base/clock/clock.ts';
 import { pause } from '../../base/clock/pause.ts';
 import { isFile } from '../../base/files/exists.ts';
 import { neverAborts } from '../adoption/restart.ts';
-import { hasSystemd, propertyOf, systemctl } from '../adoption/systemd.ts';
+import { systemctl } from '../adoption/systemd.ts';
 import { isLocked } from '../restore/offline/is-locked.ts';
 import { dependentsOf, isUnitStopped, releaseUnit } from './etcd-service.ts';
 import { databaseOf, type UnmanagedMember } from './member.ts';
@@ -44,13 +44,10 @@ export async function startMember({ member, manifests, dependents }: RestoreReco
   const paths = [...manifests.etcd, ...manifests.controlPlane];
   if (member.supervisor.kind === 'unit') await releaseUnit(member.supervisor.name, dependents);
   for (const path of paths) await returnManifest(path);
+  if (paths.length === 0) return;
   // The kubelet's cache may hold objects that the restore has discarded.
-  if (paths.length > 0 && hasSystemd() && (await kubeletState()) === 'active')
-    await systemctl(['try-restart', 'kubelet.service'], neverAborts);
-}
-
-function kubeletState(): Promise<string> {
-  return propertyOf('kubelet.service', 'ActiveState', neverAborts);
+  const state = await systemctl(['is-active', 'kubelet'], neverAborts).catch(() => null);
+  if (state !== null) await systemctl(['restart', 'kubelet'], neverAborts);
 }
 
 /** Before "kubeadm init" has configured it, the kubelet exits as soon as it starts. */

@@ -2,6 +2,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { shellQuote } from '../../../../machines/shell-quote.ts';
+import { quotedCommand } from '../../../../machines/suggested-command.ts';
 import {
   hasServed,
   isOfCluster,
@@ -198,8 +199,9 @@ async function binariesFor({ entry }: ExportedPoint, context: RestoreContext) {
     throw needsFlag(
       `This member runs etcd ${version}, but the tools in ${dirname(binaries.etcd)} are of etcd ` +
         `${binaries.version}.`,
-      `Pass a directory with etcd ${minor} as --etcd-bin-dir, or run "e2d etcd install --version ` +
-        `${minor}". If the member will run another version, pass --etcd-version.`,
+      `Pass a directory with etcd ${minor} as --etcd-bin-dir, or run ` +
+        `${quotedCommand('etcd', 'install', '--version', minor)}. ` +
+        `If the member will run another version, pass --etcd-version.`,
     );
   }
   refuseNewerSnapshot(entry, binaries);
