@@ -16,6 +16,7 @@ export function renderReceipt(receipt: RestoreReceipt, path: string): string {
   const event = undoneBy(receipt.warnings);
   const rows: readonly Row[] = [
     ['kept', event ? `${kept}, of the history that a ${event} undid` : kept],
+    ...keyCountRows(receipt.keys),
     ['digest', describeVerification(receipt.verifiedRevision ?? null, source.revision)],
     ['discarded', event ? `all writes since that ${event}` : describeDiscarded(receipt)],
     ...describeSafetySnapshot(receipt).map((line): Row => ['', line]),
@@ -28,6 +29,10 @@ export function renderReceipt(receipt: RestoreReceipt, path: string): string {
     ...(receipt.warnings ?? []).map((warning): Row => ['WARNING', warning]),
   ];
   return linesOf(rows);
+}
+
+export function keyCountRows(keys: number | null = null): readonly Row[] {
+  return keys === null ? [] : [['keys', String(keys)]];
 }
 
 function describeSafetySnapshot(receipt: RestoreReceipt): string[] {

@@ -14,7 +14,7 @@ import { formatAge, formatSize } from '../output/amounts.ts';
 import { linesOf } from '../snapshot/render.ts';
 import { formatSeenSpan } from '../snapshot/render-changes.ts';
 import type { MemberPlan } from './member-plan.ts';
-import { formatRevisionRange } from './receipt.ts';
+import { formatRevisionRange, keyCountRows } from './receipt.ts';
 
 /** What the preview of an offline restore needs to know about the snapshot and this node. */
 export interface PreviewInput {
@@ -42,6 +42,7 @@ export function renderPreview(preview: PreviewInput): string {
     ...warnings.map((warning) => ['WARNING', warning] as const),
     ['lineage', lineage ?? 'unknown'],
     ['will keep', `revision ${revision}, ${rows} rows, ${formatSize(sizeBytes)}`],
+    ...keyCountRows(fetched.keys),
     ['digest', describeVerification(fetched.verifiedRevision, revision)],
     ['members', members.length === 0 ? 'unknown' : members.join(', ')],
     [
@@ -92,6 +93,7 @@ export function renderReceipt(receipt: ManualRestoreReceipt, path: string): stri
   const { snapshot, dataDir, movedTo, plan, node } = receipt;
   const rows = linesOf([
     ['restored', `${snapshot.id} at revision ${snapshot.revision} into ${dataDir}`],
+    ...keyCountRows(receipt.keys),
     ['digest', describeVerification(receipt.verifiedRevision ?? null, snapshot.revision)],
     ['member', `${node}, in the new lineage ${plan.id}`],
     ['old data', movedTo ?? 'none'],

@@ -22,6 +22,7 @@ import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { noteSpentBuffer } from '../../base/files/spent-buffers.ts';
 import { syncDirectory } from '../../base/files/sync-directory.ts';
 import { nameOfPlan } from '../../cluster/backup/change-log/point-names.ts';
+import { countKeys } from '../../cluster/backup/digests/scan-database.ts';
 import { readStoredRevisions } from '../../cluster/backup/listing/latest-logs.ts';
 import {
   contentBytesOf,
@@ -54,6 +55,8 @@ export interface BuildRequest extends Omit<FetchPlanRequest, 'binaries' | 'workD
 export interface BuiltFile
   extends Partial<RevisionBump>,
     Pick<FetchedPlan, 'hasTrailer' | 'verifiedRevision'> {
+  /** Null if the database is damaged. */
+  readonly keys: number | null;
   readonly sizeBytes: number;
   readonly sha256: string;
 }
@@ -104,12 +107,12 @@ async function build(plan: RestorePlan, context: BuildContext): Promise<BuiltFil
   const bump = isRebuilt ? await prepare(plan, fetched, context).catch(throwAsDamage) : null;
   const built = isRebuilt ? await readDatabaseState(file) : null;
   printWarnings(exportWarnings({ entry, stored, built }), invocation);
-  const { sha256, hasTrailer, verifiedRevision } = fetched;
+  const { sha256, hasTrailer, verifiedRevision, keys = await countKeys(file, signal) } = fetched;
   // A snapshot that is exported as it is keeps its bytes, even without etcd's SHA-256.
   if (!isRebuilt && nameOfPlan(plan) === entry.id)
-    return { sizeBytes: (await stat(file)).size, sha256, hasTrailer, verifiedRevision };
+    return { sizeBytes: (await stat(file)).size, sha256, hasTrailer, verifiedRevision, keys };
   const sealed = await seal(file, !isRebuilt && hasTrailer, signal);
-  return { ...sealed, ...bump, hasTrailer: true, verifiedRevision };
+  return { ...sealed, ...bump, hasTrailer: true, verifiedRevision, keys };
 }
 
 function needsRebuild(plan: RestorePlan, request: BuildRequest): boolean {

@@ -3,6 +3,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import { nameOfPlan } from '../backup/change-log/point-names.ts';
+import { countKeys } from '../backup/digests/scan-database.ts';
 import type { BackupReader } from '../backup/listing/backup-reader.ts';
 import type { OpenSnapshots } from '../backup/open-snapshots.ts';
 import { restoreSpaceForEntry } from '../backup/snapshots/disk-space.ts';
@@ -39,11 +40,18 @@ export async function fetchIntoStaging(
   if (plan.ranges.length > 0) refuseNewerSnapshot(plan.entry, await binaries());
   const request = { to, isScratch: true, signal, snapshots, backup, binaries, workDir };
   try {
-    const { sha256, warnings, verifiedRevision, built } = await staging.withProgress(
+    const { sha256, warnings, verifiedRevision, built, ...fetched } = await staging.withProgress(
       plan.entry.storedBytes,
       (progress) => fetchPlan(plan, { ...request, ...progress, requiresEncryption }),
     );
-    await staging.keep(to, sha256, { name, warnings, verifiedRevision, isBuilt: Boolean(built) });
+    const keys = fetched.keys ?? (await countKeys(to, signal));
+    await staging.keep(to, sha256, {
+      name,
+      warnings,
+      verifiedRevision,
+      keys,
+      isBuilt: Boolean(built),
+    });
     return { sha256, warnings };
   } finally {
     await rm(to, { force: true });

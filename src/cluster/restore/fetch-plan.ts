@@ -59,6 +59,8 @@ export interface FetchedPlan {
   readonly verifiedRevision: number | null;
   /** The digest at that revision. */
   readonly verifiedDigest?: string | undefined;
+  /** The number of keys in the file. Absent if no digest was compared: see `countKeys`. */
+  readonly keys?: number | undefined;
   /** The snapshot's hash, combined with that of the changes. Every node gets the same. */
   readonly sha256: string;
   /** Absent unless the builder wrote the file. */
@@ -96,15 +98,19 @@ export async function fetchPlan(
     throw new SnapshotTooNewError(fileRevision);
   const check = request.skipsVerification ? null : await checkFor(plan, request, fileRevision);
   const verified = { verifiedRevision: check?.revision ?? null, verifiedDigest: check?.digest };
-  const scan = (from: number) => {
+  // The last scan is always of the finished file.
+  let keys: number | undefined;
+  const scan = async (from: number) => {
     request.onVerify?.();
     const scanning = steps.digestsOfFile(request.to, { from, signal: request.signal });
-    return traced('verification', scanning).catch(throwAsDamage);
+    const scanned = await traced('verification', scanning).catch(throwAsDamage);
+    keys = scanned.keyCount;
+    return scanned;
   };
   const afterReplay = check?.revision === fileRevision ? null : check;
   const carried = afterReplay === null ? await check?.compare(scan) : undefined;
   if (ranges.length === 0 || revision === null || fileRevision >= revision)
-    return { ...snapshotOnly, ...verified };
+    return { ...snapshotOnly, ...verified, keys };
   const onRevision = (reached: number) =>
     request.onReplay?.({ done: reached - fileRevision, total: revision - fileRevision });
   onRevision(fileRevision);
@@ -126,7 +132,7 @@ export async function fetchPlan(
   const sha256 = createHash('sha256')
     .update(`${contentSha256} ${revision} ${digest}`)
     .digest('hex');
-  return { ...replayed, sha256, hasTrailer: false, ...verified };
+  return { ...replayed, sha256, hasTrailer: false, ...verified, keys };
 }
 
 /** S34: a plan can continue an encrypted snapshot with the change log of another one. */

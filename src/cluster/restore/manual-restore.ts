@@ -19,6 +19,7 @@ import { e2dVersion } from '../../base/config/e2d-version.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { isKnownToExist } from '../../base/files/exists.ts';
+import { countKeys } from '../backup/digests/scan-database.ts';
 import type { RestoreProgressCallbacks } from './fetch-plan.ts';
 import {
   manualRestorePlanFor,
@@ -69,6 +70,7 @@ export interface FetchedRestore {
   /** When the last change after the snapshot was made, or null if there are no changes. */
   readonly changesUpTo: WriteTimeRange | null;
   readonly verifiedRevision: number | null;
+  readonly keys: number | null;
   readonly warnings: readonly string[];
   /** The snapshots in the backup store. Empty when restoring from a file. */
   readonly entries: readonly SnapshotEntry[];
@@ -176,6 +178,7 @@ export class ManualRestore {
     const status = built ?? (await tool.status(to, { signal }));
     const revisionBump = (await tool.canBump({ signal })) ? {} : { jumps: 0 };
     const id = source.kind === 'store' ? source.plan.entry.id : basename(source.path);
+    const keys = changes.keys ?? (await countKeys(to, signal));
     await this.#staging.keep(to, sha256);
     const pinned = {
       id,
@@ -187,7 +190,14 @@ export class ManualRestore {
     const from =
       source.kind === 'store' ? source.snapshots.catalogue.store.objects.place : source.path;
     const entries = source.kind === 'store' ? source.backup.listing.entries : [];
-    return { pinned, from, facts: snapshotFactsOf(source, pinned, status), ...changes, entries };
+    return {
+      pinned,
+      from,
+      facts: snapshotFactsOf(source, pinned, status),
+      ...changes,
+      keys,
+      entries,
+    };
   }
 
   /**
@@ -217,7 +227,7 @@ export class ManualRestore {
    * changes nothing. After that, "e2d run" finishes the restore.
    */
   async carryOut(
-    { pinned, from, facts, entries, warnings, verifiedRevision }: FetchedRestore,
+    { pinned, from, facts, entries, warnings, verifiedRevision, keys }: FetchedRestore,
     target: {
       readonly token: string;
       readonly name: string;
@@ -243,6 +253,7 @@ export class ManualRestore {
       node: name,
       source: { name: facts.id, revision: facts.revision, lineage: facts.lineage },
       verifiedRevision,
+      keys,
       before: { lineage: identity?.lineage ?? null, clusterId: owner?.clusterId ?? null },
       after: { lineage: plan.id, clusterId: null, revision: null },
       leftBehind: this.leftBehind({ facts, warnings }),

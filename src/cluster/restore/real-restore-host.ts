@@ -187,7 +187,8 @@ async function install(
     node: identity.name,
     nodeId: identity.nodeId,
     clusterId: data.kind === 'readable' ? (data.member?.clusterId ?? null) : null,
-    verifiedRevision: await staging.verifiedRevisionOf(plan),
+    verifiedRevision: await staging.factOf(plan, 'verifiedRevision'),
+    keys: await staging.factOf(plan, 'keys'),
     secured: snapshots?.secured ?? null,
     ...(plan.snapshot?.replaces !== undefined && (await revisionsIn(config.dataDir))),
   };

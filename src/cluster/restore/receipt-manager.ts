@@ -38,6 +38,7 @@ export interface Installed {
   readonly secured: TakenSnapshot | null;
   readonly movedTo: string | null;
   readonly verifiedRevision: number | null;
+  readonly keys?: number | null;
   /** The last revision in the database that is moved aside, if it can be read. */
   readonly lastRevision?: number | undefined;
   /** Like `lastRevision`, including the writes that are only in the WAL, if both can be read. */
@@ -96,6 +97,7 @@ export class ReceiptManager {
       node,
       source: { name: isOwnData(id) ? `data of ${node}` : id, revision, lineage: null },
       verifiedRevision: data.verifiedRevision,
+      keys: data.keys ?? null,
       before: { lineage: replaces ?? null, clusterId },
       after: { lineage, clusterId: null, revision: null },
       leftBehind: discarded && {

@@ -21,6 +21,8 @@ const receiptSchema = z.object({
   source: z.object({ name: z.string(), revision: count, lineage: text.default(null) }),
   /** S35: where the restored keys matched etcd's digest. Null or absent if they are unverified. */
   verifiedRevision: count.exactOptional(),
+  /** The number of keys that were restored. Null or absent if it is unknown. */
+  keys: count.exactOptional(),
   before: z.object({ lineage: text, clusterId: text }),
   /** The restored cluster. Its id and revision are known once it runs. */
   after: z.object({ lineage: z.string(), clusterId: text, revision: count }),

@@ -55,6 +55,7 @@ interface FetchedSource {
   readonly changesUpTo: WriteTimeRange | null;
   readonly built?: BuiltStatus | undefined;
   readonly verifiedRevision: number | null;
+  readonly keys?: number | undefined;
   readonly warnings: readonly string[];
 }
 
@@ -107,6 +108,7 @@ export async function fetchRestoreSource(
       changesUpTo: fetched.seen,
       built: fetched.built,
       verifiedRevision: fetched.verifiedRevision,
+      keys: fetched.keys,
       warnings,
     };
   });

@@ -31,12 +31,14 @@ interface ContentSource {
   readonly name: string;
   readonly warnings: readonly string[];
   readonly verifiedRevision: number | null;
+  readonly keys?: number | null;
   /** A replay has checked the snapshot's pages, and written this file. */
   readonly isBuilt?: boolean;
 }
 
 /** Kept with the restored data, because another process may install it and write the receipt. */
-const verifiedFile = 'verified-revision';
+const factFiles = { verifiedRevision: 'verified-revision', keys: 'key-count' } as const;
+type Fact = keyof typeof factFiles;
 
 export interface StagingDeps {
   readonly dataDir: string;
@@ -197,8 +199,11 @@ export class RestoreStaging {
       signal,
     });
     await verifyRestoredDataDir(partialDir);
-    const verified = this.#contents.get(sha256)?.verifiedRevision;
-    if (verified) await writeFileAtomically(join(partialDir, verifiedFile), `${verified}\n`);
+    for (const fact of Object.keys(factFiles) as Fact[]) {
+      const number = this.#contents.get(sha256)?.[fact] ?? null;
+      if (number !== null)
+        await writeFileAtomically(join(partialDir, factFiles[fact]), `${number}\n`);
+    }
     await rename(partialDir, staged);
     await syncDirectory(this.directory);
     // Keep the content if possible: one late gossip reply cancels a plan, and the next plan needs
@@ -216,9 +221,11 @@ export class RestoreStaging {
     return readDatabaseSettings(join(this.#stagedPath(plan), 'member', 'snap', 'db'), { signal });
   }
 
-  /** S35: returns the revision at which the staged data matched etcd's digest, or null. */
-  async verifiedRevisionOf(plan: BootstrapPlan): Promise<number | null> {
-    const text = await readFile(join(this.#stagedPath(plan), verifiedFile), 'utf8').catch(() => '');
+  /** S35: returns where the staged data matched etcd's digest, or its number of keys, or null. */
+  async factOf(plan: BootstrapPlan, fact: Fact): Promise<number | null> {
+    const text = await readFile(join(this.#stagedPath(plan), factFiles[fact]), 'utf8').catch(
+      () => '',
+    );
     return /^\d+\n$/.test(text) ? Number(text) : null;
   }
 

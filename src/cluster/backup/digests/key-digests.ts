@@ -75,6 +75,11 @@ export class KeyDigests {
     return this.#revision;
   }
 
+  /** The number of keys at `revision`. */
+  get keyCount(): number {
+    return this.#table.count;
+  }
+
   /** Applies the whole revisions that follow `revision`, and stops at a gap. */
   apply({ events }: KeyChanges): void {
     const start = offsetAfter(events, eventWords, this.#revision);

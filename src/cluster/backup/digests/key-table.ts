@@ -13,6 +13,11 @@ export class KeyTable {
   readonly #rows = new Words();
   #buckets = new Int32Array(16).fill(none);
   #firstFree = none;
+  #count = 0;
+
+  get count(): number {
+    return this.#count;
+  }
 
   /** Applies the hashed event at an offset. */
   apply(events: Words, at: number): void {
@@ -82,6 +87,7 @@ export class KeyTable {
   }
 
   #addToSum(row: number, sign: 1 | -1): void {
+    this.#count += sign;
     let carry = 0;
     for (let word = 0; word < hashWords; word += 1) {
       const term = this.#rows.get(row + rowContent + word) >>> 0;

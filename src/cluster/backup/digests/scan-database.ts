@@ -47,6 +47,16 @@ export async function digestsOfFile(path: string, options: ScanOptions): Promise
   return scanFile(path, databaseScanIn(tmpdir(), thread)(options)).finally(() => thread?.stop());
 }
 
+/** Returns the number of keys in a database, or null if it is damaged. */
+export async function countKeys(path: string, signal: AbortSignal): Promise<number | null> {
+  try {
+    return (await digestsOfFile(path, { from: Infinity, signal })).keyCount;
+  } catch (error) {
+    if (error instanceof InvalidDatabase) return null;
+    throw error;
+  }
+}
+
 async function scanFile(path: string, scan: DatabaseScan): Promise<KeyDigests> {
   const file = await open(path, 'r');
   try {
