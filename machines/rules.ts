@@ -62,6 +62,7 @@ export const rules = {
   S37: 'Following the advice of e2d never deletes an application’s keys without a preview.',
   S38: 'One member is not the cluster.',
   S39: 'An undo changes only what the mistake changed.',
+  S40: 'A cluster that has lost its data does not displace its backup.',
 } as const;
 
 export type RuleId = keyof typeof rules;

@@ -441,6 +441,23 @@ export interface BackupHealthReport {
   readonly isDisputed?: true;
   /** S34: this node encrypts with `keyId`, and lacks keys that no operator has retired. */
   readonly keyChange?: { readonly keyId: string; readonly missingKeyIds: readonly string[] };
+  /** S40: `e2d backup` has found an empty or newly installed etcd in the place of its cluster. */
+  readonly dataLoss?: DataLossReport;
+}
+
+/** What a cluster had when it was backed up. */
+interface BackedUpCluster {
+  readonly lineage: string;
+  /** Null if e2d could not count them. */
+  readonly keys: number | null;
+  /** UTC, ISO 8601. */
+  readonly at: string;
+}
+
+/** Describes the new cluster. `e2d snapshot verify --accept` takes its lineage. */
+export interface DataLossReport extends BackedUpCluster {
+  /** The oldest comes first. */
+  readonly lost: readonly (BackedUpCluster & { readonly restorePoint: string })[];
 }
 
 /** The change log since the newest snapshot, as seen by the node that writes it. */

@@ -7,6 +7,7 @@ import { currentLineage } from './graph/current-lineage.ts';
 import { lastActiveMs, mayOverlap } from './graph/external-lineages.ts';
 import { type Lineage, snapshotsOf } from './graph/graph.ts';
 import { heldForDispute } from './graph/open-dispute.ts';
+import { heldForLoss } from './graph/open-loss.ts';
 import { rollBacksIn } from './graph/rollbacks.ts';
 import { endedInSeries, seriesUpTo } from './graph/series.ts';
 import type { SegmentRange, StoreContents } from './planner/types.ts';
@@ -88,7 +89,11 @@ const MASS_PRUNE_THRESHOLD = 5;
  */
 export function planRetention(request: RetentionRequest): RetentionPlan {
   const { policy, lineage, force = false } = request;
-  const held = new Map([...(request.held ?? []), ...heldForDispute(request.entries, lineage)]);
+  const held = new Map([
+    ...(request.held ?? []),
+    ...heldForDispute(request.entries, lineage),
+    ...heldForLoss(request.entries, lineage),
+  ]);
   const facts = factsOf(request);
   const { entries } = facts;
   const window = windowUnder(policy, facts);

@@ -52,8 +52,36 @@ export interface Contradiction {
   readonly isDisputed: boolean;
 }
 
+/** A cluster whose place another one has taken. */
+export interface ReplacedCluster {
+  readonly clusterId: string;
+  /** If it is backed up after this time, it is still running, and only shares the backup store. */
+  readonly endedByMs: number;
+}
+
+/** S40: the last restore point of a cluster whose data etcd has lost. */
+export interface LostCluster extends ReplacedCluster {
+  readonly lineage: string;
+  /** Its newest snapshot. */
+  readonly snapshotId: string;
+  readonly revision: number;
+  /** Null if the backup could not be read. */
+  readonly keys: number | null;
+  readonly backedUpAtMs: number;
+}
+
+/** What the first snapshot of an `e2d backup` lineage has found. Its later snapshots repeat it. */
+export interface Succession {
+  /** S40: `keys` is the number of keys in this snapshot. The oldest loss comes first. */
+  readonly dataLoss?: { readonly keys: number | null; readonly lost: readonly LostCluster[] };
+  /** The earlier clusters with other IDs, at any address. */
+  readonly replacedClusters?: readonly ReplacedCluster[];
+  /** etcd's keys show a restore or a revert since the previous lineage. */
+  readonly followsRestore?: true;
+}
+
 /** A snapshot's metadata, stored as `e2d.json` alongside its data. It is complete when written. */
-export interface SnapshotRecord {
+export interface SnapshotRecord extends Succession {
   /** 2 if it is compressed and encrypted. Releases before 0.6.0 then leave it alone (S1). */
   readonly version: 1 | 2;
   /** The name of its directory. */

@@ -6,6 +6,7 @@ import { startPolling } from '../base/clock/polling.ts';
 import { say } from '../base/errors/say.ts';
 import type { Log } from '../base/log/create-log.ts';
 import { isBackupHealthy } from '../cluster/backup/reports/backup-verdict.ts';
+import { dataLossWarning } from '../cluster/backup/reports/data-loss.ts';
 
 /** Uptime Kuma expects a call a minute by default, and Healthchecks.io accepts five. */
 const intervalMs = 30_000;
@@ -24,6 +25,7 @@ export class BackupHeartbeat {
   readonly #poller: { readonly stop: () => void };
   /** Undefined before the first call. */
   #warning: string | null | undefined;
+  #hasReportedLoss = false;
 
   constructor(url: string, deps: HeartbeatDeps) {
     this.#url = url;
@@ -46,6 +48,10 @@ export class BackupHeartbeat {
     // The other nodes know less and learn it later, so their calls would hide a failure.
     const isWriter = snapshots !== null && snapshots.state !== 'idle';
     if (!isWriter || !isBackupHealthy(verdicts?.backup)) {
+      const loss = snapshots?.health?.dataLoss;
+      if (loss && !this.#hasReportedLoss)
+        log.warn(say`Not calling ${option('heartbeat-url')}, because ${dataLossWarning(loss)}.`);
+      this.#hasReportedLoss = loss !== undefined;
       this.#warning = undefined;
       return checkIntervalMs;
     }

@@ -9,6 +9,7 @@ import { addressesOfName } from '../base/config/name-addresses.ts';
 import type { Endpoint } from '../base/config/node-config.ts';
 import { E2dError, textOf, textWithRemedy } from '../base/errors/e2d-error.ts';
 import { isBackupHealthy } from '../cluster/backup/reports/backup-verdict.ts';
+import { dataLossWarning } from '../cluster/backup/reports/data-loss.ts';
 import { ConnectionLimiter } from './admin-api/connection-limiter.ts';
 import { serveRequest } from './admin-api/line-exchange.ts';
 import { alsoListenOn } from './admin-api/more-listeners.ts';
@@ -111,11 +112,13 @@ const routes: ReadonlyMap<string, Route> = new Map<string, Route>([
   ['/backupz', { answer: backupResponse }],
 ]);
 
-function backupResponse({ verdicts }: StatusReport): RouteResponse {
+function backupResponse({ verdicts, snapshots }: StatusReport): RouteResponse {
   const verdict = verdicts?.backup;
   if (!verdict) return { isYes: false, text: 'no backup store is configured\n' };
   const isYes = isBackupHealthy(verdict);
-  const text = isYes ? 'healthy' : `${verdict.state}. Run "e2d status" for the cause.`;
+  const loss = snapshots?.health?.dataLoss;
+  const cause = loss ? `: ${dataLossWarning(loss)}.` : '. Run "e2d status" for the cause.';
+  const text = isYes ? 'healthy' : `${verdict.state}${cause}`;
   return { isYes, text: `the backup is ${text}\n` };
 }
 

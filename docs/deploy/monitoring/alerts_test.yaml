@@ -342,6 +342,19 @@ tests:
           - exp_labels: { severity: warning, job: etcd, cluster: c1 }
             exp_annotations: { summary: "The backup is unhealthy, although it is not behind. Run \"e2d status\" for the cause." }
       - { eval_time: 7m, alertname: E2dBackupUnhealthy, exp_alerts: [] }
+  - name: E2dSourceLostData
+    interval: 1m
+    input_series:
+      - { series: "e2d_backup_source_lost_data{job=\"etcd\",cluster=\"c1\",instance=\"n1\"}", values: "0 1x6 0" }
+      - { series: "e2d_backup_unhealthy{job=\"etcd\",cluster=\"c1\",instance=\"n1\"}", values: "0 1x6 0" }
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: E2dSourceLostData
+        exp_alerts:
+          - exp_labels: { severity: critical, job: etcd, cluster: c1 }
+            exp_annotations: { summary: "etcd has lost its data. Restore it, or accept the new cluster. Run \"e2d status\" for both commands." }
+      - { eval_time: 7m, alertname: E2dBackupUnhealthy, exp_alerts: [] }
+      - { eval_time: 8m, alertname: E2dSourceLostData, exp_alerts: [] }
   - name: E2dBackupStoreShared
     interval: 1m
     input_series:

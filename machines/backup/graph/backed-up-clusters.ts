@@ -47,7 +47,7 @@ export function backedUpClusters(
 }
 
 /** Groups the lineages of `e2d backup`. The cluster of the last lineage comes first. */
-function externalClusters(
+export function externalClusters(
   all: readonly ExternalLineage[],
   logs: ListedLogs,
 ): readonly ClusterLineages[] {
@@ -60,12 +60,27 @@ function externalClusters(
       remaining.delete(later);
       if (followedIds.has(later.clusterId)) continue;
       followedIds.add(later.clusterId);
-      for (const lineage of lineagesOfCluster(later, all, logs))
+      for (const lineage of [
+        ...lineagesOfCluster(later, all, logs),
+        ...replacedBy(later, all, logs),
+      ])
         if (remaining.has(lineage)) lived.add(lineage);
     }
     clusters.push(withoutClones([], [...lived], logs));
   }
   return clusters;
+}
+
+/** Returns the lineages of the clusters that have stayed down since this one took their place. */
+function replacedBy(
+  { newest }: ExternalLineage,
+  all: readonly ExternalLineage[],
+  logs: ListedLogs,
+) {
+  return (newest.record.replacedClusters ?? []).flatMap(({ clusterId, endedByMs }) => {
+    const lineages = all.filter((lineage) => lineage.clusterId === clusterId);
+    return lineages.every((lineage) => lastActiveMs(lineage, logs) <= endedByMs) ? lineages : [];
+  });
 }
 
 /**

@@ -103,12 +103,13 @@ export function gapAfter(history: History, logs: ListedLogs): TimelineGap | null
   if (heir === undefined || newest === undefined) return null;
   const last = lastRevisionOf(history, logs) ?? newest.record.revision;
   const [fromMs, toMs] = [lastActiveMs(history, logs), takenAtMs(heir)];
-  const { revision, external } = heir.record;
+  const { revision, external, followsRestore = false } = heir.record;
   const isRestore =
     external === undefined ||
     external.clusterId !== newest.record.external?.clusterId ||
     jumpsTo(heir, last) ||
-    (fromMs < toMs && showsRestore(newest, heir.record, { lastRevision: last }));
+    (fromMs < toMs &&
+      (followsRestore || showsRestore(newest, heir.record, { lastRevision: last })));
   return {
     before: { entry: newest, revision: last },
     after: { entry: heir, revision },

@@ -1,7 +1,6 @@
 import { openDispute, snapshotsOfCluster } from '../graph/open-dispute.ts';
-import { restorePointName } from '../snapshot-id.ts';
 import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
-import { pointsOf, refusePoint } from './refusals.ts';
+import { nameOfPoint, pointsOf, refusePoint } from './refusals.ts';
 import type { Outcome, Refusal, RestorePlan, RestorePoint, StoreContents } from './types.ts';
 
 /** S38: `latest` asks an operator while nobody knows which of two histories is the damaged one. */
@@ -21,10 +20,10 @@ export function unlessDisputed(
     `the backup is disputed (S38). At ${dispute.since.takenAt}, etcd's data contradicted it, and either side may be damaged.`,
     ...earlier.map(
       (point) =>
-        `${nameOf(point)} has the earlier backup's data, up to revision ${point.revision}.`,
+        `${nameOfPoint(point)} has the earlier backup's data, up to revision ${point.revision}.`,
     ),
     ...current.map(
-      (point) => `${nameOf(point)} has etcd's data, up to revision ${point.revision}.`,
+      (point) => `${nameOfPoint(point)} has etcd's data, up to revision ${point.revision}.`,
     ),
   ].join(' ');
   const points = dispute.hasMajority ? [...current, ...earlier] : [...earlier, ...current];
@@ -50,10 +49,4 @@ export function withDisputeWarning(outcome: Outcome, { entries }: StoreContents)
 function endsOf(outcome: RestorePlan | Refusal): readonly RestorePoint[] {
   const points = pointsOf(outcome);
   return outcome.kind === 'plan' ? points.map((point) => ({ ...point, isForked: true })) : points;
-}
-
-function nameOf({ entry, revision, branch }: RestorePoint): string {
-  return revision === entry.record.revision
-    ? entry.id
-    : restorePointName(entry.id, revision, branch);
 }

@@ -28,6 +28,7 @@ import { restorePointName } from '../snapshot-id.ts';
 import { isE2dEntry } from '../snapshot-order.ts';
 import { withDisputeWarning } from './disputed.ts';
 import { planEndOfHistory, snapshotOnlyPlan } from './latest.ts';
+import { unlessDataWasLost, withLossWarning } from './lost-data.ts';
 import { type Point, planPoint } from './point.ts';
 import { planLatestUnlessRolledBack } from './recorded-rollbacks.ts';
 import { ambiguous, refusal, refusePoint } from './refusals.ts';
@@ -52,7 +53,8 @@ export function planRestore(
   request: RestoreRequest,
   requester: Requester,
 ): Outcome {
-  return withDisputeWarning(planRequest(contents, request, requester), contents);
+  const outcome = planRequest(contents, request, requester);
+  return withLossWarning(withDisputeWarning(outcome, contents), contents);
 }
 
 function planRequest(
@@ -64,8 +66,11 @@ function planRequest(
   if (id === undefined) {
     const own = withActiveLineage(requester, contents);
     if ('kind' in own) return own;
-    if (request.kind === 'snapshot' || request.kind === 'latest')
-      return planLatestUnlessRolledBack(contents, own);
+    if (request.kind === 'snapshot' || request.kind === 'latest') {
+      const latest = planLatestUnlessRolledBack(contents, own);
+      if (requester.isLineageCertain) return latest;
+      return unlessDataWasLost(latest, contents, (from) => planEndOfHistory(from, contents, own));
+    }
     if (request.kind === 'revision') return planInTimeline(request, contents, requester);
     const lived = historiesOf(contents.entries, own);
     if ('kind' in lived) return lived;

@@ -2,6 +2,7 @@ import type { SkippedSnapshot } from '../candidates.ts';
 import { defectOf, snapshotVersionBlocker } from '../defects.ts';
 import { eventBetween } from '../graph/histories.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
+import { restorePointName } from '../snapshot-id.ts';
 import { isE2dEntry } from '../snapshot-order.ts';
 import { replayPathFrom } from './runs.ts';
 import type { Refusal, Requester, RestorePlan, RestorePoint } from './types.ts';
@@ -31,6 +32,13 @@ export function pointsOf(outcome: RestorePlan | Refusal): readonly RestorePoint[
   const { entry, revision, branch } = outcome;
   if (!isE2dEntry(entry) || revision === null) return [];
   return [{ entry, revision, ...(branch && { branch }) }];
+}
+
+/** Returns the name that `parseRestoreRequest` reads as this point. */
+export function nameOfPoint({ entry, revision, branch }: RestorePoint): string {
+  return revision === entry.record.revision
+    ? entry.id
+    : restorePointName(entry.id, revision, branch);
 }
 
 /** Refuses a restore because it is unknown which of these lineages is meant. */

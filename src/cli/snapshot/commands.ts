@@ -338,7 +338,7 @@ export const snapshotCommands: readonly Command[] = [
       accept: option(
         { ...text, placeholder: 'ID' },
         {
-          help: 'only confirm that the disputed history which starts with this snapshot is correct',
+          help: "only confirm that etcd's current data is correct, after a dispute or a loss; status shows the ID",
         },
       ),
       'retire-key': option(

@@ -1,5 +1,12 @@
 import { isListedAsEncrypted } from '../../../machines/backup/encryption.ts';
+import { externalLineages, hasLineage, snapshotsOf } from '../../../machines/backup/graph/graph.ts';
 import { openDispute, snapshotsOfCluster } from '../../../machines/backup/graph/open-dispute.ts';
+import {
+  acceptedLossKey,
+  keysAtTime,
+  lostBefore,
+  openLoss,
+} from '../../../machines/backup/graph/open-loss.ts';
 import {
   type KeyListing,
   nameOfRetiredKey,
@@ -46,13 +53,44 @@ export function storeConfirmation(invocation: Invocation): Promise<number> {
     printWarnings(problems, invocation);
     const store = { objects: catalogue.store.objects, entries, retiredKeys, keys, signal };
     const sentence = await (keyId === undefined
-      ? acceptHistory(commandFlag('accept', invocation) as string, store)
+      ? accept(commandFlag('accept', invocation) as string, store)
       : retireKey(keyId, store));
     terminal.out(
       `${isOn('json', invocation) ? JSON.stringify({ sentence }, null, 2) : sentence}\n`,
     );
     return 0;
   });
+}
+
+/** A lineage names a cluster that has lost its data, and a snapshot names a disputed history. */
+function accept(name: string, store: ListedStore): Promise<string> {
+  return hasLineage(store.entries, name) ? acceptLoss(name, store) : acceptHistory(name, store);
+}
+
+/** S40: gives up the data that etcd lost before this lineage. A script can repeat it. */
+async function acceptLoss(lineage: string, { objects, entries, ...signer }: ListedStore) {
+  requireKeyOf(snapshotsOf(entries, lineage).slice(0, 1), signer);
+  const loss = openLoss(entries, lineage);
+  if (loss === undefined) {
+    const [later] = externalLineages(entries).flatMap(({ name }) => {
+      const lost = lostBefore(entries, name);
+      return lost.some((one) => one.lineage === lineage) ? [name] : [];
+    });
+    if (later === undefined) return `Lineage ${lineage} has no lost data to give up.`;
+    throw new E2dError(`Lineage ${lineage} is the one whose data etcd has lost.`, {
+      code: 'E2D_SNAPSHOT_UNKNOWN',
+      remedy: `To give up its data, pass the lineage of the new cluster, which is ${later}.`,
+    });
+  }
+  for (const lost of loss.lost) await createSignedMarker(objects, acceptedLossKey(lost), signer);
+  return [
+    `Accepted the new cluster, which had ${keysAtTime(loss)}. Status shows this within a minute.`,
+    ...loss.lost.map(
+      (lost) =>
+        `The lost cluster had ${keysAtTime(lost)}. It can be restored as ${lost.restorePoint} ` +
+        'until retention removes it.',
+    ),
+  ].join('\n');
 }
 
 /** S38: ends a dispute in favor of etcd's current data. */
@@ -62,11 +100,14 @@ async function acceptHistory(id: string, { objects, entries, ...signer }: Listed
   const reopened = entries.map((one) => (one === entry ? { ...one, isSettled: false } : one));
   const dispute = entry.kind === 'e2d' ? openDispute(reopened, entry.record.lineage) : undefined;
   if (dispute?.since.id !== entry.id) {
+    const loss = entry.kind === 'e2d' && openLoss(entries, entry.record.lineage);
     throw new E2dError(`Snapshot ${entry.id} does not start a disputed history.`, {
       code: 'E2D_SNAPSHOT_UNKNOWN',
       remedy: dispute
         ? `The disputed history starts with snapshot ${dispute.since.id}.`
-        : 'Its backup is not disputed, so there is nothing to accept.',
+        : loss
+          ? `To accept that etcd has lost its data, pass the lineage ${loss.lineage} instead.`
+          : 'Its backup is not disputed, so there is nothing to accept.',
     });
   }
   requireKeyOf(snapshotsOfCluster(entries, dispute.since.record.lineage).slice(0, 1), signer);

@@ -5,10 +5,11 @@ import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { RevisionBump } from '../../../machines/backup/revision-bump.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { parseRestorePointName, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
+import { countOf } from '../../../machines/phrases.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import { anySignal } from '../../base/clock/deadline.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
-import { runWithPlan } from '../../cluster/backup/change-log/follow-plan.ts';
+import { requirePlan, runWithPlan } from '../../cluster/backup/change-log/follow-plan.ts';
 import { nameOfPlan } from '../../cluster/backup/change-log/point-names.ts';
 import type { BackupReader } from '../../cluster/backup/listing/backup-reader.ts';
 import { findEntry } from '../../cluster/backup/listing/find.ts';
@@ -84,9 +85,10 @@ function save(output: string, invocation: Invocation, hangUp: AbortSignal): Prom
       terminal.out(`${JSON.stringify({ id, path, ...written }, null, 2)}\n`);
       return 0;
     }
+    const keys = written.keys === null ? '' : `${countOf(written.keys, 'key')}, `;
     terminal.out(
       `Saved snapshot ${id} to ${path}\n  ${point}\n  ${verification}\n${describeBump(written)}` +
-        `  ${formatSize(written.sizeBytes)}, SHA-256 ${written.sha256}\n` +
+        `  ${keys}${formatSize(written.sizeBytes)}, SHA-256 ${written.sha256}\n` +
         nextStep(path, written),
     );
     return 0;
@@ -112,6 +114,8 @@ interface Written extends Partial<RevisionBump> {
   readonly point: string;
   readonly verification: string;
   readonly verifiedRevision: number | null;
+  /** Null if the bytes are in their stored form, or damaged. */
+  readonly keys: number | null;
   readonly sizeBytes: number;
   readonly sha256: string;
   /** Null if the bytes are in their stored form. */
@@ -175,6 +179,12 @@ async function getStored({
     throw usageError('Pass --as-stored or --bump-revision, not both.', invocation);
   }
   const entry = findEntry(backup.listing.entries, name, lineage);
+  // S40: the planner words the question.
+  if (name === 'latest' && entry.kind === 'e2d' && entry.record.dataLoss)
+    await requirePlan(backup, {
+      request: { kind: 'latest' },
+      seeker: restoreTargetFor(lineage, backup),
+    });
   if (backup.onUnencrypted && (await backup.unencryptedIn({ entry, ranges: [] })))
     backup.onUnencrypted(`${distrustOf(`Backup ${entry.id}`)}.`);
   const request = requestFor(entry);
@@ -189,6 +199,7 @@ async function getStored({
     hasTrailer: null,
     verification: describeVerification(null, null),
     verifiedRevision: null,
+    keys: null,
   };
 }
 

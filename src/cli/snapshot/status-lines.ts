@@ -52,6 +52,7 @@ export function describeBackup({ snapshots }: Pick<BackupStatus, 'snapshots'>): 
 
 function describeHealth(health: BackupHealthReport, tests: RestoreTests): string {
   const { behindMs, limitMs, restorableRevision: revision, checkedAgoMs } = health;
+  if (health.dataLoss) return 'UNHEALTHY, etcd has lost its data';
   if (health.lacksKey) return 'UNHEALTHY, stopped because the encryption key is missing';
   if (health.keyChange) return 'UNHEALTHY, the encryption key has changed';
   if (health.isDisputed) return "UNHEALTHY, disputed: etcd's data contradicts the earlier backup";

@@ -2,6 +2,7 @@ import { runOn } from '../../../machines/advice/wording.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { say } from '../../base/errors/say.ts';
 import type { BackupReader } from '../../cluster/backup/listing/backup-reader.ts';
+import { dataLossWarning } from '../../cluster/backup/reports/data-loss.ts';
 import {
   type HealthQuery,
   readStoredBackupHealth,
@@ -18,7 +19,7 @@ export interface AgeReport {
 }
 
 interface ClusterAgeReport
-  extends Pick<StoredBackupHealth, 'lineage' | 'revision' | 'ageMs' | 'hasChangeLog'> {
+  extends Pick<StoredBackupHealth, 'lineage' | 'revision' | 'ageMs' | 'hasChangeLog' | 'dataLoss'> {
   readonly healthy: boolean;
   /** S35: see `readVerifiedRevision`. */
   readonly verifiedRevision: number | null;
@@ -43,6 +44,7 @@ export async function checkAge(backup: BackupReader, query: HealthQuery): Promis
       lastBackupAt,
       ageMs,
       hasChangeLog,
+      ...(health.dataLoss && { dataLoss: health.dataLoss }),
       ...text,
     });
   }
@@ -97,7 +99,8 @@ function notesOn(health: StoredBackupHealth) {
     atMs !== null &&
     !hasChangeLog &&
     'there is no change log, so an idle cluster and a stopped backup look alike';
-  return [disagreement, keyChange, failedRestoreTest, future, noLog].filter(
+  const loss = health.dataLoss && dataLossWarning(health.dataLoss);
+  return [loss, disagreement, keyChange, failedRestoreTest, future, noLog].filter(
     (note) => typeof note === 'string',
   );
 }

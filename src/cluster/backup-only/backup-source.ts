@@ -17,6 +17,7 @@ import type { ConnectedSource, SourceReading } from '../../../machines/backup-on
 import type { NodeEffects } from '../../../machines/effects.ts';
 import type { ErrorInfo } from '../../../machines/facts.ts';
 import { votersOf } from '../../../machines/quorum.ts';
+import type { DataLossReport } from '../../../machines/status-report.ts';
 import { EtcdError, plainErrorOf, toEtcdError } from '../../adapters/etcd/client/etcd-error.ts';
 import { untilAborted } from '../../adapters/object-stores/retry.ts';
 import {
@@ -38,6 +39,8 @@ import type { StoreManager } from '../backup/manager.ts';
 import { toErrorInfo } from '../shared/to-error-data.ts';
 import { removeAbandonedUploads } from './abandoned-uploads.ts';
 import { lineageToContinue, seriesToJoin } from './choose-lineage.ts';
+import { LossWatch } from './data-loss/loss-watch.ts';
+import type { ReadVersions } from './data-loss/read-versions.ts';
 import { handOver } from './handover.ts';
 import { HistoryCheck } from './history-check.ts';
 import { usableMemberUrls } from './member-urls.ts';
@@ -68,6 +71,7 @@ export interface SourceDeps extends SourceAccess {
   readonly clock: Clock;
   readonly backup: StoreManager;
   readonly log: Pick<Log, 'info' | 'warn'>;
+  readonly readVersions: ReadVersions;
   /** Without it, a crash always ends the lineage. */
   readonly resumePoint?: ResumePoint;
   /** The simulation replaces the random names of lineages and runs. */
@@ -88,6 +92,7 @@ interface Current extends OpenSource {
 export class BackupSource {
   readonly #deps: SourceDeps;
   readonly #others: OtherClusters;
+  readonly #losses: LossWatch;
   /** The latest connection. It stays here after it is lost, as the evidence for the next. */
   #current: Current | null = null;
   /** Read once, because e2d may wait a long time for its first connection. */
@@ -104,6 +109,7 @@ export class BackupSource {
   constructor(deps: SourceDeps) {
     this.#deps = deps;
     this.#others = new OtherClusters(deps);
+    this.#losses = new LossWatch(deps);
     this.#resumePoint = new ResumePointWriter(deps.resumePoint, (error) =>
       deps.log.warn(
         `Cannot write to the state directory, so a crash may start a new lineage: ${textOf(error)}`,
@@ -113,6 +119,10 @@ export class BackupSource {
 
   get warnings(): readonly string[] {
     return this.#others.warnings;
+  }
+
+  get dataLoss(): DataLossReport | undefined {
+    return this.#losses.report;
   }
 
   /** What `connect` is waiting for, while it runs. */
@@ -224,9 +234,11 @@ export class BackupSource {
     const signal = anySignal([stop, endpoint.lost, check?.refuted]);
     for (;;) {
       const current = this.#require();
-      void this.#others.refresh(endpoint, current.status.clusterId).then((warnings) => {
+      const own = { ...clusterOf(current), hasLostData: this.dataLoss !== undefined };
+      void this.#others.refresh(endpoint, own).then((warnings) => {
         for (const warning of warnings) log.warn({ rule: 'S22' }, `${warning}.`);
       });
+      void this.#losses.refresh(signal);
       try {
         await pause(checkEveryMs, clock, signal);
         const { status, reading } = await checkSource(endpoint, clock, signal);
@@ -377,10 +389,8 @@ export class BackupSource {
   async #knownCluster(signal: AbortSignal) {
     const { urls } = this.#deps;
     if (this.#current !== null) {
-      const { status, reading } = this.#current;
-      const members = reading.observation?.members ?? [];
-      const cluster = { clusterId: status.clusterId, members };
-      return { cluster, memberUrls: usableMemberUrls(members, urls) };
+      const cluster = clusterOf(this.#current);
+      return { cluster, memberUrls: usableMemberUrls(cluster.members, urls) };
     }
     this.#storedAtStart ??= externalLineages((await this.#listStore(signal)).entries);
     // S22: the backup store may be shared, or the operator may have moved on to another cluster.
@@ -459,6 +469,7 @@ export class BackupSource {
       external,
       refutedLineage: this.#refutedLineage,
       beforeSaving,
+      compareWithEarlier: (first, signal) => this.#losses.compare(first, signal),
       ...checked,
     } satisfies Partial<SnapshotRequest>;
   }
@@ -477,6 +488,11 @@ const openQuickly: typeof openSource = (access, known, stop) =>
       throw toEtcdError(error);
     },
   );
+
+function clusterOf({ status, reading }: OpenSource) {
+  const { clusterId, revision } = status;
+  return { clusterId, revision, members: reading.observation?.members ?? [] };
+}
 
 function evidenceOf({ lineage, status }: Current): LineageEvidence {
   const { clusterId } = status;

@@ -46,7 +46,7 @@ export async function lineageToContinue(
   const stored = externalLineages(entries).find(({ name }) => name === evidence.lineage);
   const doubt =
     doubtFromStatus(evidence, status) ??
-    (stored ? doubtFromKeys(stored.newest.record, store) : unproved('it has no snapshot'));
+    (stored ? doubtFromRecord(stored.newest.record, store) : unproved('it has no snapshot'));
   if (doubt !== null) {
     return { ...doubt, text: `lineage ${evidence.lineage} cannot be continued: ${doubt.text}` };
   }
@@ -56,8 +56,13 @@ export async function lineageToContinue(
   );
 }
 
-/** S34: without its key, a lineage cannot be compared with etcd. */
-function doubtFromKeys({ encryptionKeyId }: SnapshotRecord, { keys }: StoreView): Doubt | null {
+function doubtFromRecord(
+  { encryptionKeyId, dataLoss }: SnapshotRecord,
+  { keys }: StoreView,
+): Doubt | null {
+  // S40: the lost history continues an empty one too. Only a new lineage is compared with it.
+  if (dataLoss) return unproved('etcd had lost its data, and may have been restored since');
+  // S34: without its key, a lineage cannot be compared with etcd.
   const ids = keys.map(({ id }) => id);
   if (encryptionKeyId === null || ids.includes(encryptionKeyId)) return null;
   const configured = ids.join(', ') || 'none';

@@ -77,7 +77,7 @@ export async function findHandover(
   const read =
     unclaimed && (await new ObjectReader(objects, evidenceSchema).read(unclaimed, bounds));
   if (unclaimed === undefined || !read?.ok || read.value.lineage !== last.name) {
-    const reason = `the e2d that wrote lineage ${last.name} still runs, or did not stop cleanly`;
+    const reason = `lineage ${last.name} was not handed over: its e2d did not stop cleanly, still runs, or is on a machine that was reverted`;
     return { kind: 'none', reason };
   }
   const claim = async () => {

@@ -1,8 +1,19 @@
-import type { ClusterId } from '../../../machines/facts.ts';
+import type { ClusterId, Member } from '../../../machines/facts.ts';
+import { memberName } from '../../../machines/quorum.ts';
 import type { PinnedEndpoint } from '../../adapters/etcd/client/pinned-endpoint.ts';
-import type { SourceAccess } from './source-connection.ts';
+import { isMachineLocal, usableMemberUrls } from './member-urls.ts';
+import { isSplitOff, type SourceAccess } from './source-connection.ts';
 
 const checkEveryMs = 60_000;
+
+interface OwnCluster {
+  readonly clusterId: ClusterId;
+  readonly members: readonly Member[];
+  readonly revision: number;
+  readonly hasLostData?: boolean;
+}
+
+type Answer = OwnCluster & { readonly url: string };
 
 /**
  * S22: finds endpoints that belong to another cluster than the one being backed up. A failover to
@@ -11,6 +22,7 @@ const checkEveryMs = 60_000;
 export class OtherClusters {
   readonly #access: SourceAccess;
   #found: ReadonlyMap<string, ClusterId> = new Map();
+  #warnings: readonly string[] = [];
   #last: { readonly atMs: number; readonly source: PinnedEndpoint } | null = null;
 
   constructor(access: SourceAccess) {
@@ -23,34 +35,63 @@ export class OtherClusters {
   }
 
   get warnings(): readonly string[] {
-    return [...this.#found].map(
-      ([url, clusterId]) =>
-        `${url} belongs to another cluster (${clusterId}), which is not backed up. List only the ` +
-        'members of one cluster in --etcd-endpoints, and restart e2d backup',
-    );
+    return this.#warnings;
   }
 
   /** Asks the other endpoints if that is due. Resolves to the new warnings, and never rejects. */
-  async refresh(source: PinnedEndpoint, own: ClusterId): Promise<readonly string[]> {
+  async refresh(source: PinnedEndpoint, own: OwnCluster): Promise<readonly string[]> {
     const { urls, clock } = this.#access;
     const atMs = clock.nowMs();
     if (this.#last?.source === source && atMs - this.#last.atMs < checkEveryMs) return [];
     this.#last = { atMs, source };
-    const found = new Map<string, ClusterId>();
-    const ask = async (url: string) => {
-      const clusterId = await this.#clusterAt(url, source.lost).catch(() => own);
-      if (clusterId !== own) found.set(url, clusterId);
-    };
-    await Promise.all(urls.filter((url) => url !== source.url).map(ask));
+    const others = [...urls, ...usableMemberUrls(own.members, urls)]
+      .filter((url) => url !== source.url)
+      .sort();
+    const ask = (url: string) => this.#clusterAt(url, source.lost).catch(() => null);
+    const answers = (await Promise.all(others.map(ask))).filter((answer) => answer !== null);
     // Once the connection is lost, another ID may be that of the restored cluster.
     if (source.lost.aborted) return [];
-    const before = this.warnings;
-    this.#found = new Map([...found].sort());
-    return this.warnings.filter((warning) => !before.includes(warning));
+    const foreign = answers.filter(({ clusterId }) => clusterId !== own.clusterId);
+    const before = this.#warnings;
+    this.#found = new Map(foreign.map(({ url, clusterId }) => [url, clusterId]));
+    const warnings = answers
+      .filter((answer) => foreign.includes(answer) || isSplitOff(answer.members, own))
+      .flatMap((answer) => warningOf(answer, own, urls));
+    this.#warnings = [...new Set(warnings)];
+    return this.#warnings.filter((warning) => !before.includes(warning));
   }
 
-  async #clusterAt(url: string, signal: AbortSignal): Promise<ClusterId> {
+  async #clusterAt(url: string, signal: AbortSignal): Promise<Answer> {
     const endpoint = await this.#access.dial(url);
-    return (await endpoint.status({ signal }).finally(() => endpoint.close())).clusterId;
+    try {
+      const { clusterId, revision } = await endpoint.status({ signal });
+      const { members } = await endpoint.memberList({ signal, linearizable: false });
+      return { url, clusterId, revision, members };
+    } finally {
+      endpoint.close();
+    }
   }
+}
+
+function warningOf(answer: Answer, own: OwnCluster, listed: readonly string[]): readonly string[] {
+  const { url, clusterId, members } = answer;
+  const isShared = ({ peerUrls }: Member) =>
+    members.some((other) =>
+      other.peerUrls.some((one) => peerUrls.includes(one) && !isMachineLocal(one)),
+    );
+  const wiped =
+    own.members.find(({ clientUrls }) => clientUrls.includes(url)) ?? own.members.find(isShared);
+  // S37: otherwise that member may be the only one that still has the data.
+  if (wiped !== undefined && !own.hasLostData && answer.revision < own.revision) {
+    return [
+      `member ${memberName(wiped)} runs a separate cluster, so it has probably lost its data ` +
+        '(rule S40). The other members have quorum, and e2d backs them up. Do not restore. Stop ' +
+        'that etcd, remove the member, and add it again with an empty data directory',
+    ];
+  }
+  if (!listed.includes(url) || clusterId === own.clusterId) return [];
+  return [
+    `${url} belongs to another cluster (${clusterId}), which is not backed up. List only the ` +
+      'members of one cluster in --etcd-endpoints, and restart e2d backup',
+  ];
 }

@@ -1,6 +1,6 @@
 import type { SourceReading } from '../../../machines/backup-only/facts.ts';
 import type { ClusterId, Member, MemberStatus } from '../../../machines/facts.ts';
-import { haveSameLeader } from '../../../machines/quorum.ts';
+import { haveSameLeader, quorumOf } from '../../../machines/quorum.ts';
 import { EtcdError, toEtcdError } from '../../adapters/etcd/client/etcd-error.ts';
 import type { PinnedEndpoint } from '../../adapters/etcd/client/pinned-endpoint.ts';
 import type { Timers } from '../../base/clock/clock.ts';
@@ -50,7 +50,18 @@ export async function checkSource(
 /** The cluster that was backed up last. */
 export interface KnownCluster {
   readonly clusterId: ClusterId;
-  readonly members: readonly Pick<Member, 'peerUrls'>[];
+  readonly members: readonly Pick<Member, 'peerUrls' | 'learner'>[];
+}
+
+/**
+ * S40: tells whether a member list lacks most of a cluster's voters. The member that founded a
+ * cluster starts it again after a wipe, alone and with the same cluster ID.
+ */
+export function isSplitOff(members: KnownCluster['members'], cluster: KnownCluster): boolean {
+  const urls = members.flatMap(({ peerUrls }) => peerUrls);
+  const voters = cluster.members.filter(({ learner }) => !learner);
+  const missing = voters.filter(({ peerUrls }) => !peerUrls.some((url) => urls.includes(url)));
+  return missing.length >= quorumOf(voters.length) && voters.length > 1;
 }
 
 interface KnownEndpoints {
@@ -77,6 +88,7 @@ export async function openSource(
   const errors: EtcdError[] = [];
   const dialed: PinnedEndpoint[] = [];
   const others: OpenSource[] = [];
+  const splitOff: OpenSource[] = [];
   let chosen: OpenSource | undefined;
   const findKnownCluster = async (candidates: readonly string[]) => {
     const next = candidates.indexOf(failedUrl ?? '') + 1;
@@ -89,7 +101,12 @@ export async function openSource(
         if (source.denial !== null) throw source.denial;
         access.refuse?.(source);
         const { clusterId } = source.status;
-        if (cluster === null || clusterId === cluster.clusterId) return source;
+        if (cluster === null) return source;
+        if (clusterId === cluster.clusterId) {
+          if (!isSplitOff(source.reading.observation?.members ?? [], cluster)) return source;
+          splitOff.push(source);
+          continue;
+        }
         if (urls.includes(url) && foreign.get(url) !== clusterId) others.push(source);
         throw otherClusterError(url, clusterId, cluster);
       } catch (error) {
@@ -107,8 +124,8 @@ export async function openSource(
     const isElsewhere = others.every(
       (other) => isMachineLocal(other.endpoint.url) && !hasEarlierPeerUrl(other, cluster),
     );
-    if (failedUrl === undefined && isElsewhere) chosen ??= findSuccessor();
-    chosen ??= (await findKnownCluster(memberUrls)) ?? findSuccessor();
+    if (failedUrl === undefined && isElsewhere && splitOff.length === 0) chosen ??= findSuccessor();
+    chosen ??= (await findKnownCluster(memberUrls)) ?? largest(splitOff) ?? findSuccessor();
   } finally {
     for (const endpoint of dialed) if (endpoint !== chosen?.endpoint) endpoint.close();
   }
@@ -122,6 +139,12 @@ export async function openSource(
   if (ofAllMembers) throw ofAllMembers;
   const explained = [...errors.map((error) => error.message), ...connectionHints(errors)];
   throw new EtcdError(errors[0]?.code ?? 'unavailable', explained.join(' '));
+}
+
+/** If the old members have no quorum, the cluster may have been shrunk or moved. */
+function largest(sources: readonly OpenSource[]): OpenSource | undefined {
+  const sizeOf = ({ reading }: OpenSource) => reading.observation?.members.length ?? 0;
+  return sources.toSorted((a, b) => sizeOf(b) - sizeOf(a))[0];
 }
 
 /** S36: snapshots load the member that sends them, and every write waits for the leader. */

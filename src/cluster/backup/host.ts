@@ -26,6 +26,7 @@ import type { LogOwner } from './change-log/continuous-backup.ts';
 import type { HistoryVerdict } from './digests/compare-history.ts';
 import type { LocalRuns } from './digests/local-runs.ts';
 import type { Sides } from './disputes/outvoted-members.ts';
+import type { ScanOptions } from './snapshots/snapshot-scan.ts';
 
 /** A node's access to the backup store. Every method rejects if the backup store fails. */
 export interface SnapshotManager {
@@ -83,17 +84,18 @@ export interface SnapshotManager {
 }
 
 export interface SnapshotRequest
-  extends Pick<
-    NodeEffects['takeSnapshot']['input'],
-    | 'lineage'
-    | 'requiredSize'
-    | 'machines'
-    | 'mayContinue'
-    | 'mayUseLog'
-    | 'startsLog'
-    | 'replaces'
-    | 'maxStallMs'
-  > {
+  extends Pick<ScanOptions, 'compareWithEarlier'>,
+    Pick<
+      NodeEffects['takeSnapshot']['input'],
+      | 'lineage'
+      | 'requiredSize'
+      | 'machines'
+      | 'mayContinue'
+      | 'mayUseLog'
+      | 'startsLog'
+      | 'replaces'
+      | 'maxStallMs'
+    > {
   readonly trigger: SnapshotRecord['trigger'];
   readonly endpoint: EtcdEndpoint;
   /** Awaited once it is clear that a new snapshot is needed. It rejects to prevent that. */

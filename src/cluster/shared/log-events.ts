@@ -50,6 +50,7 @@ export const logEventMeanings = {
   'backup.testFailed': 'A restore test failed.',
   'backup.behind': 'Writes older than the limit cannot be restored from the backup store.',
   'backup.contradicted': "A member's data is damaged, or the backup is disputed.",
+  'backup.dataLost': 'The etcd that e2d backup reads is empty or newly installed.',
   'backup.caughtUp': 'The backup is within its limit again.',
   'snapshot.progress': 'A snapshot that takes long is still being uploaded or verified.',
   'snapshot.stored': "A lineage's first snapshot, or one that took long, is in the backup store.",

@@ -19,9 +19,11 @@ import { isKnownToExist } from '../../base/files/exists.ts';
 import { mountSourcesOf } from '../../base/files/mounts.ts';
 import type { Log } from '../../base/log/create-log.ts';
 import { backupOnlyActors } from '../../cluster/backup-only/actors.ts';
+import { versionReaderIn } from '../../cluster/backup-only/data-loss/read-versions.ts';
 import { readLineageGap } from '../../cluster/backup-only/lineage-gap.ts';
 import { resumePointIn } from '../../cluster/backup-only/resume-point.ts';
 import { storeRecordIn } from '../../cluster/backup-only/store-record-file.ts';
+import { removeStaleScratch } from '../../cluster/restore/offline/scratch-directory.ts';
 import { clearRestoreTestDir } from '../../cluster/restore/restore-test-dir.ts';
 import { toErrorInfo } from '../../cluster/shared/to-error-data.ts';
 import type { ControlMethods } from '../admin-api/requests.ts';
@@ -81,6 +83,7 @@ export async function runBackupOnly(config: BackupOnlyConfig, deps: BackupOnlyDe
     await deps.control.lockStateDir(stateDir);
     await markBackupStateDir(stateDir);
     await clearRestoreTestDir(stateDir);
+    await removeStaleScratch(stateDir);
   } catch (error) {
     throw stateDirError(stateDir, error);
   }
@@ -121,6 +124,7 @@ async function runChart(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: R
       ...inspection.since.ages(),
       ...backup.statusInputs(driver.snapshot.context),
       awaited: source.awaited,
+      dataLoss: source.dataLoss,
       processId: process.pid,
       clock,
       clientUrl: source.current?.endpoint.url ?? settings.clientUrl,
@@ -241,6 +245,7 @@ function openBackup(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: Resou
     dial: async (url) => createPinnedEndpoint(url, await deps.credentials()),
     log: deps.log,
     resumePoint: resumePointIn(stateDir),
+    readVersions: versionReaderIn(stateDir),
   });
   owned.add(source, (one) => one.close());
   owned.add(backup, closeBackup);

@@ -1,7 +1,7 @@
 import type { NodeContext } from '../../../machines/context.ts';
 import { ownStatus } from '../../../machines/local-member/status.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
-import type { StatusReport, WaitReport } from '../../../machines/status-report.ts';
+import type { DataLossReport, StatusReport, WaitReport } from '../../../machines/status-report.ts';
 import { reportedWarnings, warningsOfKind } from '../../../machines/status-warning.ts';
 import { isUnknown, observed, unknown, type Verdicts } from '../../../machines/verdict.ts';
 import { whyNoStatus } from '../../adapters/etcd/probes/failed-check.ts';
@@ -15,6 +15,7 @@ interface BackupOnlyInputs extends Omit<StatusInputs, 'search' | 'room'> {
   /** The endpoint that is in use, or was in use last. */
   readonly clientUrl: string;
   readonly awaited: keyof typeof firstWaits;
+  readonly dataLoss?: DataLossReport | undefined;
 }
 
 /** Why nothing is known until the first attempt to connect has ended. */
@@ -27,7 +28,8 @@ const firstWaits = {
 export function backupOnlyStatus(snapshot: NodeSnapshot, inputs: BackupOnlyInputs): StatusReport {
   const { context } = snapshot;
   const failed = context.probe === null ? firstWaits[inputs.awaited] : whyNoStatus(context);
-  const health = inputs.backupHealth;
+  const { dataLoss } = inputs;
+  const health = inputs.backupHealth && { ...inputs.backupHealth, ...(dataLoss && { dataLoss }) };
   // The backup's own check would blame a local etcd, which this process does not have.
   const backupHealth =
     context.probe === null && health?.unknown
@@ -50,7 +52,7 @@ export function backupOnlyStatus(snapshot: NodeSnapshot, inputs: BackupOnlyInput
     node: { ...report.node, name: 'backup' },
     verdicts: { etcd, quorum, backup, certificates },
     waitingFor,
-    needsOperator: waitingFor !== null,
+    needsOperator: waitingFor !== null || dataLoss !== undefined,
     etcd: {
       ...report.etcd,
       state: isUnknown(etcd) ? 'unhealthy' : 'healthy',

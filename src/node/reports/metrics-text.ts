@@ -47,6 +47,7 @@ export function metricsText(report: StatusReport | null): string {
           ...lifecycleHookGauges(report),
           ...snapshotGauges(report),
           backupVerdictGauge(report),
+          dataLossGauge(report),
         ];
   return [up, ...gauges.map((one) => withClusterLabel(one, report?.cluster.id ?? null))]
     .filter(({ samples }) => samples.length > 0)
@@ -283,6 +284,14 @@ function backupVerdictGauge({ verdicts }: StatusReport): Gauge {
     'e2d_backup_unhealthy',
     'Whether status calls the backup unhealthy, for any reason. Absent while that is unknown.',
     !verdict || isUnknown(verdict) ? null : Number(verdict.state === 'unhealthy'),
+  );
+}
+
+function dataLossGauge({ backupOnly, snapshots }: StatusReport): Gauge {
+  return gauge(
+    'e2d_backup_source_lost_data',
+    'Whether etcd has lost the data that e2d backup had backed up. Only e2d backup has it.',
+    backupOnly ? Number(snapshots?.health?.dataLoss !== undefined) : null,
   );
 }
 

@@ -1,8 +1,4 @@
-import type {
-  RestorePlan,
-  RestorePoint,
-  RestoreRequest,
-} from '../../../../machines/backup/planner/types.ts';
+import type { RestorePlan, RestoreRequest } from '../../../../machines/backup/planner/types.ts';
 import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
 import {
   parseRestorePointName,
@@ -26,12 +22,7 @@ export function parseRestoreRequest(
     : { kind: 'revision', revision, from, ...branch };
 }
 
-/** Returns the name that `parseRestoreRequest` reads as this point. */
-export function nameOfPoint({ entry, revision, branch }: RestorePoint): string {
-  return revision === entry.record.revision
-    ? entry.id
-    : restorePointName(entry.id, revision, branch);
-}
+export { nameOfPoint } from '../../../../machines/backup/planner/refusals.ts';
 
 /** Returns a name that means this plan's state, whatever is stored later. */
 export function nameOfPlan({ entry, revision, ranges, isPinned, branch }: RestorePlan): string {

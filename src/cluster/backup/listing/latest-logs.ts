@@ -1,10 +1,12 @@
+import { snapshotsThatShowClones } from '../../../../machines/backup/graph/clones.ts';
+import { latestHistoryOf } from '../../../../machines/backup/graph/graph.ts';
 import { historiesIn } from '../../../../machines/backup/graph/histories.ts';
 import {
   highestRevision,
   type StoredRevisions,
 } from '../../../../machines/backup/highest-revision.ts';
 import { lowestId, minLogs, windowSizes } from '../../../../machines/backup/planner/view.ts';
-import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
+import { byTime, type E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import { revisionJump } from '../../../../machines/backup/stored-lineage.ts';
 import type { BackupReader } from './backup-reader.ts';
 
@@ -25,6 +27,23 @@ export async function listLastLogs(
     const used = logs.filter(({ listed, coverage }) => listed.length + coverage.length > 0);
     if (used.length >= minLogs) return;
   }
+}
+
+/** Each lineage costs a listing, and one that still runs is among those with recent snapshots. */
+const maxListedLineages = 16;
+
+/** Lists the change logs that show which of these lineages ran at once, and which are clones. */
+export async function listRecentLogs(
+  backup: BackupReader,
+  lineages: readonly (readonly E2dEntry[])[],
+): Promise<void> {
+  const recent = lineages
+    .toSorted(([a], [b]) => (a && b ? byTime(a, b) : 0))
+    .slice(0, maxListedLineages);
+  for (const [newest] of recent)
+    await listLastLogs(backup, latestHistoryOf(backup.listing.entries, newest?.record.lineage));
+  const { logs } = backup.contents;
+  for (const entry of snapshotsThatShowClones(recent.flat(), logs)) await backup.logOf(entry);
 }
 
 /** Returns what the reader has listed so far, for `highestRevision`. */

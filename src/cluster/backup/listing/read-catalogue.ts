@@ -5,6 +5,7 @@ import {
   withAliveRecords,
 } from '../../../../machines/backup/graph/alive-records.ts';
 import { snapshotsOf } from '../../../../machines/backup/graph/graph.ts';
+import { withoutAcceptedLosses } from '../../../../machines/backup/graph/open-loss.ts';
 import {
   type RecordedRollback,
   recordedRollbacks,
@@ -225,7 +226,7 @@ export class Catalogue {
     );
     const markers = trustedMarkers(objects, this.#signers);
     const entries = readings.flatMap(({ entry }) =>
-      entry ? [withSettlement(entry, markers)] : [],
+      entry ? [withoutAcceptedLosses(withSettlement(entry, markers), markers)] : [],
     );
     if (single !== null) {
       const { name: id, sizeBytes: storedBytes, modifiedAt } = single;

@@ -3,7 +3,7 @@ import { createMarker } from '../../../adapters/object-stores/create-marker.ts';
 import type { Bounds, ObjectStore } from '../../../adapters/object-stores/object-store.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 
-/** S34, S38: these markers end a dispute, judge a member or retire a key. */
+/** S34, S38, S40: these markers end a dispute or a loss, judge a member or retire a key. */
 const markerPattern = /^(e2d\.(?:verdicts\/|retired-key-).*?)(?:\.hmac-[0-9a-f]{32})?$/;
 
 export interface Signer extends Bounds {

@@ -6,8 +6,18 @@ import type {
 
 const digest = z.string().regex(/^[0-9a-f]{64}$/);
 const count = z.int().nonnegative();
+const timeMs = count.max(Date.UTC(10_000, 0));
 const content = z.object({ sizeBytes: count, sha256: digest });
 const lineageEnd = z.object({ lineage: z.string(), snapshotId: z.string(), revision: count });
+
+const replacedCluster = z.object({ clusterId: z.string(), endedByMs: timeMs });
+const lostCluster = replacedCluster.extend({
+  lineage: z.string().regex(/^[\w-]+$/),
+  snapshotId: z.string().regex(/^[\w:-]+$/),
+  revision: count,
+  keys: count.nullable(),
+  backedUpAtMs: timeMs,
+});
 
 export const memberSchema = z.object({
   id: z.string(),
@@ -57,6 +67,9 @@ export const snapshotRecordSchema = z.object({
       series: z.object({ name: z.string(), sinceMs: z.int() }).exactOptional(),
     })
     .exactOptional(),
+  dataLoss: z.object({ keys: count.nullable(), lost: z.array(lostCluster) }).exactOptional(),
+  replacedClusters: z.array(replacedCluster).exactOptional(),
+  followsRestore: z.literal(true).exactOptional(),
   revision: count,
   revisionAtMost: count.exactOptional(),
   raftTerm: count,

@@ -9,6 +9,8 @@ export function backupVerdict(health: BackupHealthReport, tests: RestoreTests): 
   if (health.lacksKey) return { state: 'unhealthy', checkedAgoMs };
   // S34: the key that the operator has kept may not open the new backups.
   if (health.keyChange) return { state: 'unhealthy', checkedAgoMs };
+  // S40: the backup has every write, but not of the cluster that an operator would want back.
+  if (health.dataLoss) return { state: 'unhealthy', checkedAgoMs };
   // S38: only an operator can repair the data.
   if (health.isDisputed || health.damagedMembers) return { state: 'unhealthy', checkedAgoMs };
   if (health.unknown !== undefined) return health.unknown;

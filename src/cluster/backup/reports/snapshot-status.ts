@@ -22,6 +22,7 @@ import { formatDuration } from '../../../base/config/durations.ts';
 import { say } from '../../../base/errors/say.ts';
 import type { ContinuityReport } from '../change-log/continuity-watch.ts';
 import type { StoreUsageReport } from '../change-log/continuous-backup.ts';
+import { dataLossWarning } from './data-loss.ts';
 import { keyChangeWarnings } from './key-change.ts';
 import { failedRestoreTestWarning } from './restore-test-status.ts';
 
@@ -143,7 +144,8 @@ export function snapshotWarnings(report: SnapshotReport | null): readonly string
   if (report === null) return [];
   const lagMessage = report.health === undefined ? null : backupLagWarning(report.health);
   const overdue = overdueTestWarning(report);
-  const ofKeys = keyChangeWarnings(report.health);
+  const loss = report.health?.dataLoss;
+  const ofKeys = [...(loss ? [dataLossWarning(loss)] : []), ...keyChangeWarnings(report.health)];
   if (report.state === 'idle')
     return [...ofKeys, lagMessage, overdue].filter((warning) => warning !== null);
   const { failures, fault, proof, proofFault, retention } = report;

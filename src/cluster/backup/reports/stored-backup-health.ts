@@ -1,7 +1,12 @@
 import { backedUpClusters } from '../../../../machines/backup/graph/backed-up-clusters.ts';
-import { snapshotsThatShowClones } from '../../../../machines/backup/graph/clones.ts';
-import { graphOf, latestHistoryOf, snapshotsOf } from '../../../../machines/backup/graph/graph.ts';
+import {
+  externalLineages,
+  graphOf,
+  latestHistoryOf,
+  snapshotsOf,
+} from '../../../../machines/backup/graph/graph.ts';
 import { openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
+import { openLoss } from '../../../../machines/backup/graph/open-loss.ts';
 import { snapshotsWithTests } from '../../../../machines/backup/graph/series.ts';
 import { missingKeyIds } from '../../../../machines/backup/key-change.ts';
 import {
@@ -9,12 +14,12 @@ import {
   lastBackupOf,
   lastOfTimes,
 } from '../../../../machines/backup/last-backup.ts';
-import { byTime, type E2dEntry, takenAtMs } from '../../../../machines/backup/snapshot-order.ts';
+import { type E2dEntry, takenAtMs } from '../../../../machines/backup/snapshot-order.ts';
 import { damagedMembers } from '../../../../machines/backup/verdict-records.ts';
 import { memberName } from '../../../../machines/quorum.ts';
 import type { BackupHealthReport, RestoreTestReport } from '../../../../machines/status-report.ts';
 import type { BackupReader } from '../listing/backup-reader.ts';
-import { listLastLogs } from '../listing/latest-logs.ts';
+import { listRecentLogs } from '../listing/latest-logs.ts';
 import { restoreTargetFor } from '../listing/restorable-points.ts';
 import { backupVerdict, isBackupHealthy } from './backup-verdict.ts';
 import { failedRestoreTestWarning, restoreTestStatus } from './restore-test-status.ts';
@@ -29,7 +34,10 @@ export interface HealthQuery {
 type Disagreement = Pick<BackupHealthReport, 'isDisputed' | 'damagedMembers'>;
 
 /** The health of one cluster's backup, as far as the backup store alone shows it. */
-export interface StoredBackupHealth extends LastBackup, Disagreement {
+export interface StoredBackupHealth
+  extends LastBackup,
+    Disagreement,
+    Pick<BackupHealthReport, 'dataLoss'> {
   readonly isHealthy: boolean;
   /** Null if there are only snapshots of other tools, or none. */
   readonly lineage: string | null;
@@ -40,9 +48,6 @@ export interface StoredBackupHealth extends LastBackup, Disagreement {
   /** If the encryption key has changed: the keys that are neither given nor retired. */
   readonly missingKeyIds?: readonly string[];
 }
-
-/** Each lineage costs a listing, and one that still runs is among those with recent snapshots. */
-const maxListedLineages = 16;
 
 /** Returns one result for each cluster, and at least one. It needs no key, and writes nothing. */
 export async function readStoredBackupHealth(
@@ -59,23 +64,19 @@ export async function readStoredBackupHealth(
     backedUpClusters(entries, logs, query.lineage).map((names) =>
       names.map((name) => snapshotsOf(entries, name)),
     );
-  for (const lineages of clusters()) await listLogsOf(lineages, backup);
+  for (const lineages of clusters()) await listRecentLogs(backup, lineages);
   // The change logs can show that there are more clusters.
-  return clusters().map((lineages) =>
-    lineages
+  return clusters().map((lineages) => {
+    const health = lineages
       .map((snapshots) => healthOf(snapshots, backup, query))
-      .reduce((best, health) => ((health.atMs ?? 0) > (best.atMs ?? 0) ? health : best)),
-  );
-}
-
-async function listLogsOf(lineages: readonly (readonly E2dEntry[])[], backup: BackupReader) {
-  const recent = lineages
-    .toSorted(([a], [b]) => (a && b ? byTime(a, b) : 0))
-    .slice(0, maxListedLineages);
-  for (const [newest] of recent)
-    await listLastLogs(backup, latestHistoryOf(backup.listing.entries, newest?.record.lineage));
-  const { logs } = backup.contents;
-  for (const entry of snapshotsThatShowClones(recent.flat(), logs)) await backup.logOf(entry);
+      .reduce((best, health) => ((health.atMs ?? 0) > (best.atMs ?? 0) ? health : best));
+    // S40: the order of the lineages needs no clock, so the lost cluster cannot pass for the latest.
+    const last = externalLineages(entries).find(({ name }) =>
+      lineages.some(([newest]) => newest?.record.lineage === name),
+    );
+    const dataLoss = last && openLoss(entries, last.name);
+    return dataLoss ? { ...health, dataLoss, isHealthy: false } : health;
+  });
 }
 
 function healthOf(snapshots: readonly E2dEntry[], backup: BackupReader, query: HealthQuery) {

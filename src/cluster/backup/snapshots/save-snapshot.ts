@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { withoutSeries } from '../../../../machines/backup/graph/series.ts';
 import { makeSnapshotId, utcSeconds } from '../../../../machines/backup/snapshot-id.ts';
-import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
+import type { SnapshotRecord, Succession } from '../../../../machines/backup/snapshot-record.ts';
 import {
   ordinalAfter,
   type StoredLineageState,
@@ -154,14 +154,15 @@ async function uploadAll(
   const uploadMarker = { ...markedLineage(options), begunAt: utcSeconds(takenAtMs) };
   await upload.create(uploadMarkerKey(id), jsonBody(uploadMarker), bounds);
   const { packed, revisionAtMost } = await uploadData(upload, id, context);
-  const position = { ...status, raftIndex: status.raftAppliedIndex };
-  const { proof, isOtherHistory, contradiction } = await context.scanning.finish(position);
+  const scanned = await context.scanning.finish(recordOf(facts, packed, options));
+  const { proof, isOtherHistory, contradiction, succession, keyCount } = scanned;
   const past = { ...options.past, ...(isOtherHistory && { changes: { upTo: 0, differ: true } }) };
   const { external } = options.describe;
   const record = {
     ...recordOf(facts, packed, { ...options, past }),
     ...(isOtherHistory && external && { external: withoutSeries(external) }),
     ...(contradiction && { contradiction }),
+    ...(succession ?? repeatedSuccession(options.past, keyCount)),
     digests: sealProof(proof, id, options.key),
     ...(revisionAtMost > status.revision && { revisionAtMost }),
   };
@@ -174,6 +175,16 @@ async function uploadAll(
   });
   await upload.create(metaKey(id), textBody(meta), bounds);
   return record;
+}
+
+/** S40: retention may remove the lineage's first snapshot. */
+function repeatedSuccession({ newest }: StoredLineageState, keys: number | null): Succession {
+  const { dataLoss, replacedClusters, followsRestore } = newest?.record ?? {};
+  return {
+    ...(dataLoss && { dataLoss: { ...dataLoss, keys } }),
+    ...(replacedClusters && { replacedClusters }),
+    ...(followsRestore && { followsRestore }),
+  };
 }
 
 /**

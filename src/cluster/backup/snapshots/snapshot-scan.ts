@@ -1,6 +1,10 @@
 import type { Proof } from '../../../../machines/backup/digests.ts';
-import type { LogPosition } from '../../../../machines/backup/snapshot-order.ts';
-import type { Contradiction } from '../../../../machines/backup/snapshot-record.ts';
+import type { E2dEntry, LogPosition } from '../../../../machines/backup/snapshot-order.ts';
+import type {
+  Contradiction,
+  SnapshotRecord,
+  Succession,
+} from '../../../../machines/backup/snapshot-record.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import { contradicts } from '../digests/compare-history.ts';
 import type { KeyDigests } from '../digests/key-digests.ts';
@@ -11,7 +15,24 @@ import { judgeSnapshot, judgeUnreadable, type SnapshotCase } from '../disputes/s
 /** Keeps a snapshot's record far below its size limit. */
 const maxRecordedDigests = 20_000;
 
+/** A snapshot whose data is stored, but which is not listed yet. */
+export interface FirstSnapshot {
+  readonly entry: E2dEntry;
+  /** Null if they could not be read. */
+  readonly keys: KeyDigests | null;
+}
+
+export interface SuccessionVerdict {
+  readonly succession: Succession;
+  /** The cluster of the previous lineage has lost its data, or was replaced by the lost one. */
+  readonly isOtherCluster: boolean;
+}
+
 export interface ScanOptions {
+  /** S40: only for the first snapshot of a lineage of `e2d backup`. */
+  readonly compareWithEarlier?:
+    | ((first: FirstSnapshot, signal: AbortSignal) => Promise<SuccessionVerdict>)
+    | undefined;
   readonly scan?: ScanDatabase;
   /** The ID of the etcd process that sends the snapshot. */
   readonly run?: string | undefined;
@@ -26,6 +47,8 @@ interface ScanResult {
   readonly proof: Proof;
   readonly isOtherHistory: boolean;
   readonly contradiction: Contradiction | undefined;
+  readonly succession: Succession | undefined;
+  readonly keyCount: number | null;
 }
 
 /**
@@ -58,20 +81,28 @@ export class SnapshotScan {
     }
   }
 
-  async finish(position: LogPosition): Promise<ScanResult> {
-    const { run, storedEnd, onScanned, onScanFailed } = this.#options;
+  async finish(record: SnapshotRecord): Promise<ScanResult> {
+    const { run, storedEnd, compareWithEarlier, onScanned, onScanFailed, signal } = this.#options;
     const keys = await this.#attempt(() => this.#scan.finish());
-    const contradiction = await this.#judge(keys, position);
+    const judged = await this.#judge(keys, record);
+    const { id, takenAt, stored } = record;
+    const listed = { id, takenAt, storedBytes: stored.sizeBytes, record, proof: null };
+    const verdict = await compareWithEarlier?.({ entry: { ...listed, kind: 'e2d' }, keys }, signal);
+    // S40 comes before S38: another cluster differs from the backup without any damage.
+    const contradiction = verdict?.isOtherCluster ? undefined : judged;
     if (this.#failure !== null) onScanFailed?.(this.#failure.problem);
     const first = Math.max(this.#revision, (keys?.revision ?? 0) - maxRecordedDigests);
     const range = keys?.range(first, keys.revision) ?? { first, digests: '' };
     const differs = keys && storedEnd ? contradicts(keys, storedEnd) : false;
-    const isOtherHistory = differs || contradiction !== undefined;
+    const isOtherHistory =
+      differs || contradiction !== undefined || verdict?.succession.followsRestore === true;
     if (keys !== null) onScanned?.(keys, this.#from);
     return {
       proof: { ...range, ...(run !== undefined && { run }) },
       isOtherHistory,
       contradiction,
+      succession: verdict?.succession,
+      keyCount: keys?.keyCount ?? null,
     };
   }
 

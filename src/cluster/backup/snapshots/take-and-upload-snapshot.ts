@@ -39,6 +39,7 @@ export interface TakeRequest
     | 'machines'
     | 'external'
     | 'refutedLineage'
+    | 'compareWithEarlier'
     | 'gossipLabel'
   > {
   readonly clock: Pick<Clock, 'wallTime'>;
@@ -118,6 +119,7 @@ export async function takeAndUploadSnapshot(
       member: request.arbiter && { endpoint, arbiter: request.arbiter },
     },
     storedEnd,
+    compareWithEarlier: past.newest === null ? request.compareWithEarlier : undefined,
     run: request.run?.id,
     onStarted: ({ id: snapshotId, revision, takenAtMs }) =>
       request.onStarted?.({
@@ -151,6 +153,12 @@ export async function takeAndUploadSnapshot(
     const dispute = openDispute(seen.entries, compared.lineage);
     if (dispute) await settleDispute(objects, dispute, { keys: snapshots.keys, signal });
   } else if (isNewHistory || wasRolledBack(past, record)) onProblem(rollbackMessage(past, record));
+  else if (past.newest === null && record.followsRestore && !record.dataLoss) {
+    onProblem(
+      "The cluster was rolled back or restored: its keys differ from the previous lineage's. The " +
+        'discarded writes exist only in the backup store. See "e2d snapshot list --ranges".',
+    );
+  }
   return record;
 }
 

@@ -11,6 +11,7 @@ import type { CrashPoint, StoreProcess } from '../machine.ts';
 import { ProcessTime } from '../process-time.ts';
 import { simulatedBackupHost } from '../store/simulated-backup-host.ts';
 import type { SimulatedStore } from '../store/simulated-store.ts';
+import { simulatedVersionReader } from '../store/simulated-versions.ts';
 import type { Trace } from '../trace.ts';
 import type { Cluster } from './cluster.ts';
 import { connect } from './connection.ts';
@@ -62,6 +63,7 @@ export class BackupProcess implements StoreProcess {
             machine.resumePoint = evidence;
           }, true),
       },
+      readVersions: simulatedVersionReader(this, world.store),
       timers: this.time,
       newLineage: () => random.hexadecimal(16),
     });

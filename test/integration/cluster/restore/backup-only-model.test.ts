@@ -324,10 +324,14 @@ async function replaceCluster(run: Run): Promise<void> {
     await run.writeAndStore();
   }
   expect(await run.backup.end(), run.backup.log).toBe(0);
+  const hadKeys = Object.keys(run.keys).length > 0;
   await run.forgeHistory([], (member) => member.wipe());
   await run.recordTime(false);
   run.backup = run.startCopy();
   await run.expectNewLineage(/different keys|compacted/);
+  const { snapshots } = await run.backup.report();
+  expect(snapshots?.health?.dataLoss !== undefined, 'S40').toBe(hadKeys);
+  expect(await run.call('verify', '--accept', run.lineage)).toMatchObject({ exit: 0 });
 }
 
 /** The histories differ only in their last few changes. */

@@ -5,8 +5,10 @@ import { openSource } from '../../../../src/cluster/backup-only/source-connectio
 
 const { signal } = new AbortController();
 
-const membersAt = (url: string) => [{ peerUrls: [`${url}:2380`] }];
-const cluster = { clusterId: 'c1', members: membersAt('a') };
+const membersAt = (url: string) => [
+  { id: url, name: url, peerUrls: [`${url}:2380`], clientUrls: [], learner: false },
+];
+const cluster = { clusterId: 'c1', members: membersAt('a'), revision: 9 };
 
 /** An endpoint without an entry in `clusters` is down. */
 function accessTo(clusters: Map<string, string>, urls = ['a', 'b']) {
@@ -29,7 +31,7 @@ function accessTo(clusters: Map<string, string>, urls = ['a', 'b']) {
 async function connectedTo(clusters: Map<string, string>, urls?: string[]) {
   const access = accessTo(clusters, urls);
   const others = new OtherClusters(access);
-  const warnings = await others.refresh(await access.dial('a'), 'c1');
+  const warnings = await others.refresh(await access.dial('a'), cluster);
   const reconnect = async () =>
     (await openSource(access, { failedUrl: 'a', foreign: others.found, cluster }, signal)).status
       .clusterId;

@@ -113,9 +113,13 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "Recent writes cannot be restored from the backup store. Run \"e2d status\" for the cause." }
+      - alert: E2dSourceLostData
+        expr: max by (job, cluster) (e2d_backup_source_lost_data) == 1
+        labels: { severity: critical }
+        annotations: { summary: "etcd has lost its data. Restore it, or accept the new cluster. Run \"e2d status\" for both commands." }
       - alert: E2dBackupUnhealthy
-        # Lag and restore tests have their own alerts.
-        expr: max by (job, cluster) (e2d_backup_unhealthy) == 1 unless on (job, cluster) (e2d_changes_behind_seconds > e2d_changes_behind_limit_seconds or e2d_snapshot_proof_overdue == 1 or e2d_snapshot_proof_failed == 1)
+        # Lag, restore tests and lost data have their own alerts.
+        expr: max by (job, cluster) (e2d_backup_unhealthy) == 1 unless on (job, cluster) (e2d_changes_behind_seconds > e2d_changes_behind_limit_seconds or e2d_snapshot_proof_overdue == 1 or e2d_snapshot_proof_failed == 1 or e2d_backup_source_lost_data == 1)
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "The backup is unhealthy, although it is not behind. Run \"e2d status\" for the cause." }

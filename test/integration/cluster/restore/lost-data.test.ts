@@ -1,0 +1,209 @@
+import { execFileSync } from 'node:child_process';
+import { cp } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { BackupProcess } from '../../../support/backup-process.ts';
+import { callE2d, callE2dJson } from '../../../support/call-e2d.ts';
+import { EtcdGateway } from '../../../support/etcd-gateway.ts';
+import {
+  type EtcdProcess,
+  initialClusterOf,
+  startEtcdCluster,
+  waitUntilEtcdHealthy,
+} from '../../../support/etcd-launcher.ts';
+import { freePort } from '../../../support/free-port.ts';
+import { startHeartbeatReceiver } from '../../../support/heartbeat-receiver.ts';
+import { etcdToolPath, putKey } from '../../../support/keyspace.ts';
+import { fileTestStore } from '../../../support/shelf.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+
+/** Returns the last revision. */
+async function write(member: EtcdProcess, count: number, value: string): Promise<number> {
+  const gateway = new EtcdGateway(new URL(member.clientUrl).host);
+  let revision = 0;
+  for (let at = 0; at < count; at += 1) revision = await putKey(gateway, `/k${at}`, value);
+  gateway.close();
+  return revision;
+}
+
+async function restart(member: EtcdProcess, meanwhile: () => unknown): Promise<void> {
+  await member.kill();
+  await meanwhile();
+  member.restart();
+  await waitUntilEtcdHealthy(member);
+}
+
+function etcdutlRestore(file: string, member: EtcdProcess): void {
+  const { name, peerUrl, dataDir } = member;
+  const flags = ['--name', name, '--initial-advertise-peer-urls', peerUrl, '--data-dir', dataDir];
+  const args = ['snapshot', 'restore', file, '--initial-cluster', initialClusterOf([member])];
+  execFileSync(etcdToolPath('etcdutl'), [...args, ...flags], { stdio: 'pipe' });
+}
+
+async function setUp(size = 1) {
+  const [etcd, { shelf, remove }] = [await startEtcdCluster(size), fileTestStore()];
+  const directory = temporaryDirectory('lost');
+  onTestFinished(() => etcd.stop().finally(remove));
+  const snapshot = (...args: string[]) =>
+    callE2d('snapshot', ...args, ...shelf.access, '--data-dir', directory);
+  const file = join(directory, 'export.db');
+  return {
+    etcd,
+    shelf,
+    directory,
+    file,
+    snapshot,
+    get: (...args: string[]) => snapshot('get', ...args, '--output', file),
+    start(member: EtcdProcess, ...flags: string[]) {
+      const source = ['--etcd-endpoints', member.clientUrl, '--snapshot-verify-interval', 'off'];
+      const backup = new BackupProcess([...source, ...shelf.access, ...flags]);
+      onTestFinished(() => backup.destroy());
+      return backup;
+    },
+  };
+}
+
+const lossOf = async (backup: BackupProcess) => (await backup.report()).snapshots?.health?.dataLoss;
+
+async function check(backup: BackupProcess) {
+  return callE2d('status', '--check', '--state-dir', backup.stateDir);
+}
+
+const turnsGreen = (backup: BackupProcess) =>
+  backup.until('status passes', async () => (await check(backup)).exit === 0);
+
+test('S40: a wiped etcd is reported everywhere, also after a second loss, until it is restored', async () => {
+  const { etcd, shelf, directory, file, snapshot, get, start } = await setUp();
+  const member = etcd.member(0);
+  const receiver = await startHeartbeatReceiver();
+  onTestFinished(() => receiver.close());
+  const http = `127.0.0.1:${await freePort('127.0.0.1')}`;
+  const backup = start(member, '--http-addr', http, '--heartbeat-url', receiver.url);
+  // The snapshot is empty, so only the change log has the keys.
+  await backup.hasStored(1);
+  const original = await backup.hasStored(await write(member, 60, 'original'));
+
+  await restart(member, () => member.wipe());
+  const first = await backup.hasStored(1, { notIn: original });
+  const heartbeats = receiver.requests.length;
+  const loss = await lossOf(backup);
+  expect(loss).toMatchObject({ lineage: first, keys: 0, lost: [{ lineage: original, keys: 60 }] });
+  const point = loss?.lost[0]?.restorePoint ?? '';
+  const advice = new RegExp(
+    `lost its data.* 60 keys at .* 0 keys at .*restore ${point} --unmanaged.*--accept ${first}`,
+    's',
+  );
+  const unwrapped = (text: string) => text.replace(/\s+/g, ' ');
+  const status = await check(backup);
+  expect([status.exit, unwrapped(status.out)]).toEqual([1, expect.stringMatching(advice)]);
+  const age = await snapshot('verify', '--max-age', '1h');
+  expect([age.exit, unwrapped(age.out)]).toEqual([1, expect.stringMatching(advice)]);
+  const route = await fetch(`http://${http}/backupz`);
+  expect([route.status, await route.text()]).toEqual([503, expect.stringMatching(advice)]);
+  const metrics = await (await fetch(`http://${http}/metrics`)).text();
+  expect(metrics).toMatch(/^e2d_backup_source_lost_data\S* 1$/m);
+  for (const flags of [[], ['--as-stored']]) {
+    const { exit, err } = await get('latest', ...flags);
+    expect([exit, unwrapped(err)]).toEqual([
+      1,
+      expect.stringMatching(/The lost one had 60 keys at .* The new one had 0 keys at /),
+    ]);
+  }
+  await backup.until('the heartbeat stops', async () => backup.log.includes('Not calling'));
+  expect(receiver.requests).toHaveLength(heartbeats);
+
+  await backup.hasStored(await write(member, 3, 'installed'));
+  await restart(member, () => member.wipe());
+  const second = await backup.hasStored(1, { notIn: first });
+  expect((await lossOf(backup))?.lost.map(({ keys }) => keys)).toEqual([60, 3]);
+  const tested = await callE2dJson(
+    ...['snapshot', 'verify', '--restore', '--lineage', second, '--data-dir', directory],
+    ...shelf.access,
+  );
+  expect(tested).toMatchObject({ verdicts: [{ sound: true }] });
+  const keepNothing = ['all', 'hourly', 'daily'].flatMap((tier) => [
+    `--snapshot-keep-${tier}`,
+    '0s',
+  ]);
+  const pruned = await snapshot('prune', '--force', '--lineage', second, ...keepNothing);
+  expect(pruned.exit, pruned.err).toBe(0);
+
+  // Without a bump, the restored cluster has the same ID, and passes for the empty one's future.
+  const exported = await get(point);
+  expect(exported.out, exported.err).toContain('60 keys');
+  await restart(member, () => member.wipe().then(() => etcdutlRestore(file, member)));
+  await backup.hasStored(61, { notIn: second });
+  await turnsGreen(backup);
+  expect(await snapshot('verify', '--max-age', '1h')).toMatchObject({ exit: 0 });
+  expect((await get('latest')).out).toContain('60 keys');
+});
+
+test('S40: a revert and a restore at a new address need no operator, but a new installation does', async () => {
+  const { etcd, file, snapshot, get, start } = await setUp();
+  const member = etcd.member(0);
+  await write(member, 20, 'first');
+  await write(member, 20, 'second');
+  const image = `${member.dataDir}.image`;
+  await restart(member, () => cp(member.dataDir, image, { recursive: true }));
+  let backup = start(member);
+  await backup.hasStored(1);
+  await backup.hasStored(await write(member, 20, 'third'));
+  await backup.destroy();
+
+  // The machine is reverted with its e2d, and every key is written again before e2d starts.
+  await restart(member, () =>
+    member.wipe().then(() => cp(image, member.dataDir, { recursive: true })),
+  );
+  const revision = await write(member, 30, 'after the revert');
+  backup = start(member);
+  await backup.hasStored(revision);
+  await turnsGreen(backup);
+  expect(backup.log).toContain('The cluster was rolled back');
+  expect((await snapshot('list', '--ranges')).out).toContain('the cluster was rolled back');
+  await backup.destroy();
+  await member.kill();
+
+  const restored = await etcd.addBlank();
+  expect(await get('latest', '--bump-revision', '1000000000')).toMatchObject({ exit: 0 });
+  etcdutlRestore(file, restored);
+  restored.start('new', initialClusterOf([restored]));
+  backup = start(restored);
+  await backup.hasStored(1_000_000_000);
+  await turnsGreen(backup);
+  const { out } = await snapshot('verify', '--max-age', '1h', '--json');
+  expect(JSON.parse(out).backup).toMatchObject({ healthy: true, clusters: [{}] });
+  await backup.destroy();
+  await restored.kill();
+
+  const installed = await etcd.addBlank();
+  installed.start('new', initialClusterOf([installed]));
+  await waitUntilEtcdHealthy(installed);
+  await write(installed, 2, 'after the revert');
+  backup = start(installed);
+  const lineage = await backup.hasStored(3);
+  expect(await lossOf(backup)).toMatchObject({ keys: 2, lost: [{ keys: 30 }] });
+  for (const _ of ['first', 'repeated'])
+    expect(await snapshot('verify', '--accept', lineage)).toMatchObject({ exit: 0 });
+  await turnsGreen(backup);
+  expect(await snapshot('verify', '--max-age', '1h')).toMatchObject({ exit: 0 });
+  expect((await get('latest')).out).toContain('2 keys');
+});
+
+test('S40: e2d stays with the old members if only the one that it reads is wiped', async () => {
+  const { etcd, start } = await setUp(3);
+  const [wiped, other] = [etcd.member(0), etcd.member(1)];
+  const backup = start(wiped);
+  const lineage = await backup.hasStored(await write(other, 5, 'original'));
+  await wiped.kill();
+  await wiped.wipe();
+  backup.signal('SIGSTOP');
+  // The first node of kubeadm lists only itself.
+  wiped.start('new', initialClusterOf([wiped]));
+  await Promise.all([wiped, other].map((member) => waitUntilEtcdHealthy(member)));
+  backup.signal('SIGCONT');
+  expect(await backup.hasStored(await write(other, 5, 'later'))).toBe(lineage);
+  const warning = await backup.until('status names the member', async () =>
+    (await backup.report()).warnings.find((one) => one.includes('S40')),
+  );
+  expect(warning).toMatch(/^member m0 .* remove the member, and add it again/);
+});
