@@ -6,6 +6,7 @@ import { builderGuards } from './builder-guards.ts';
 import { compactionGuards } from './compaction-guards.ts';
 import { copyGuards } from './copy-guards.ts';
 import { corpusGuards } from './corpus-guards.ts';
+import { dataLossGuards } from './data-loss-guards.ts';
 import { disputeGuards } from './dispute-guards.ts';
 import { encryptionGuards } from './encryption-guards.ts';
 import { etcdGuards } from './etcd-guards.ts';
@@ -85,6 +86,7 @@ export const guards: readonly Guard[] = [
   ...adoptionGuards,
   ...unmanagedRestoreGuards,
   ...backupOnlyGuards,
+  ...dataLossGuards,
   ...splitGuards,
   ...readinessGuards,
   ...copyGuards,

@@ -108,6 +108,23 @@ test.each([0, 10_000])(
   },
 );
 
+test.each([
+  ['wiped', 'replaced', 41.001, []],
+  ['wiped with the same cluster ID', 'replaced', 41, []],
+  ['reinstalled while e2d is stopped', 'reinstalled', 41, [fault('backup-stopped', 40, 60)]],
+  ['wiped twice', 'replaced', 41, [fault('replaced', 80, 82)]],
+] as const)('S40: an etcd that is %s does not displace its backup', async (_, kind, atS, more) => {
+  const loss = { ...fault(kind, 41, 45), atMs: Math.round(atS * 1_000) };
+  const retention = { keepMs: 20_000, snapshotEveryMs: 30_000, verifyIntervalMs: 20_000 };
+  const { lineages } = await passing([loss, ...more], retention);
+  expect(lineages).toBeGreaterThan(1);
+});
+
+test('S40: a bumped export of any age is no loss', async () => {
+  const faults = [fault('restored-with-bump', 41, 45, 0.85)];
+  expect((await passing(faults)).lineages).toBe(2);
+});
+
 test('another cluster at other endpoints prunes nothing of the original', async () => {
   const faults = [fault('backup-killed', 30, 150), fault('other-cluster', 40, 140, 0.9)];
   await passing(faults, { keepMs: 20_000, snapshotEveryMs: 30_000, verifyIntervalMs: 20_000 });

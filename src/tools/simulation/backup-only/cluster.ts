@@ -9,6 +9,9 @@ import type { EtcdWorld } from '../etcd/world.ts';
 import { type ClusterData, clientUrlOf, dataDirOf, memberAt } from './cluster-data.ts';
 import { TrueHistory } from './history.ts';
 
+/** What a cluster started from, if it took the place of another. */
+export type Origin = 'no data' | 'earlier data' | 'bumped export';
+
 /** The members ignore this, because their disks have data. */
 const launch = { clusterState: 'existing', initialCluster: '', clusterToken: '' } as const;
 

@@ -2,6 +2,7 @@ import type { DrawnFault } from '../drawn-fault.ts';
 import type { Command } from '../etcd/commands.ts';
 import { hasRepeatedValues } from '../repeated-writes.ts';
 import { damageBackedUpValue, saveAfterDamage } from '../silent-damage.ts';
+import type { Origin } from './cluster.ts';
 import {
   bumpedData,
   type ClusterData,
@@ -27,11 +28,12 @@ const nothing = () => undefined;
 /** Stops the cluster, and starts another from the given data when the fault ends. */
 function replacing(
   dataOf: (data: ClusterData, fault: DrawnFault, site: Site) => ClusterData,
+  origin: Origin = 'earlier data',
 ): Inject {
   return ({ original: site }, drawn) => {
     if (site.cluster.isStopped) return null;
     site.cluster.stop();
-    return () => site.replaceCluster(dataOf(site.cluster.data, drawn, site));
+    return () => site.replaceCluster(dataOf(site.cluster.data, drawn, site), origin);
   };
 }
 
@@ -59,6 +61,13 @@ function rewritten(data: ClusterData, drawn: DrawnFault, site: Site): ClusterDat
     .slice(kept.log.length)
     .map(({ command }) => (isUniqueWrite(command) ? site.nextWrite() : command));
   return withCommands({ ...kept, term: data.term }, commands);
+}
+
+/** An installer writes past the old revision, Raft index and term, and its history is compacted. */
+function reinstalled(data: ClusterData, drawn: DrawnFault, site: Site): ClusterData {
+  const empty = { ...emptyData(data.hosts, tokenAfter(data, drawn)), term: data.term };
+  const writes = Array.from({ length: data.log.length + 5 }, () => site.nextWrite());
+  return withCommands(empty, [...writes, { kind: 'compact', revision: writes.length }]);
 }
 
 /** Runs `e2d backup` for a site until the fault ends. Then it stops cleanly or is killed. */
@@ -134,15 +143,20 @@ const clusterFaults = {
   'restored-with-bump': fault(
     2,
     20_000,
-    replacing((data, drawn) => bumpedData(earlier(data, drawn), tokenAfter(data, drawn))),
+    replacing(
+      (data, drawn) => bumpedData(earlier(data, drawn), tokenAfter(data, drawn)),
+      'bumped export',
+    ),
   ),
   'rolled-back': fault(3, 20_000, replacing(earlier)),
   'same-revision': fault(5, 20_000, replacing(rewritten)),
   replaced: fault(
     2,
     20_000,
-    replacing((data, drawn) => emptyData(data.hosts, tokenAfter(data, drawn))),
+    replacing((data, drawn) => emptyData(data.hosts, tokenAfter(data, drawn)), 'no data'),
   ),
+  // It has no weight, because it takes the place of some `replaced` faults.
+  reinstalled: fault(0, 20_000, replacing(reinstalled, 'no data')),
   compacted: fault(5, 1_000, ({ original: { cluster } }, { strength, machines: [index = 0] }) => {
     const revision = cluster.history.revision - Math.floor(strength ** 2 * 20);
     if (revision <= Math.max(1, cluster.history.compactedAt)) return null;

@@ -5,11 +5,13 @@ import { endOfFaults } from '../drawn-fault.ts';
 import type { ScenarioResult } from '../run-scenario.ts';
 import { classify, judge } from '../verdict.ts';
 import { acceptDispute } from './accept-dispute.ts';
+import { acceptLoss } from './accept-loss.ts';
 import type { BackupChecker, Report } from './checkers/backup-checker.ts';
 import { CatchUpChecker } from './checkers/catch-up.ts';
 import { CrashLoopChecker } from './checkers/crash-loop.ts';
 import { DamagedMembersChecker } from './checkers/damaged-members.ts';
 import { ExactPointsChecker } from './checkers/exact-points.ts';
+import { LostDataChecker } from './checkers/lost-data.ts';
 import { OneHistoryChecker } from './checkers/one-history.ts';
 import { OtherClustersChecker } from './checkers/other-clusters.ts';
 import { backupFaults } from './faults.ts';
@@ -41,6 +43,7 @@ export async function runBackupScenario(scenario: BackupScenario): Promise<Backu
     new OneHistoryChecker(world, report),
     points,
     new DamagedMembersChecker(world, report),
+    new LostDataChecker(world, report),
     new OtherClustersChecker(world, report),
     new CrashLoopChecker(world, report),
     new CatchUpChecker(world, report),
@@ -62,7 +65,10 @@ export async function runBackupScenario(scenario: BackupScenario): Promise<Backu
     }
     await time.runUntil(nextMs);
     for (const checker of checkers) await checker.check?.();
-    if (time.nowMs() > (isShort ? faultsEndMs : healAtMs)) await acceptDispute(world);
+    if (time.nowMs() > (isShort ? faultsEndMs : healAtMs)) {
+      await acceptDispute(world);
+      await acceptLoss(world);
+    }
     if (isShort && (await isSettled(world))) {
       await points.checkSample();
       break;

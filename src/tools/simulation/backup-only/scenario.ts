@@ -60,5 +60,7 @@ function drawFault(random: SeededRandom, size: number, previous?: BackupFault): 
   const first = random.integer(0, size - 1);
   const count = random.pick([1, 1, 2, 3]);
   const machines = Array.from({ length: Math.min(count, size) }, (_, at) => (first + at) % size);
-  return { kind, atMs, forMs, machines, strength: random.next() };
+  const strength = random.next();
+  const isInstalled = kind === 'replaced' && strength >= 0.5;
+  return { kind: isInstalled ? 'reinstalled' : kind, atMs, forMs, machines, strength };
 }

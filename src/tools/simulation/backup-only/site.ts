@@ -5,7 +5,7 @@ import { Links } from '../links.ts';
 import { leaseSeconds, repeatedWriteAfter, type Workload } from '../repeated-writes.ts';
 import type { SeededRandom } from '../seeded-random.ts';
 import type { VirtualTime } from '../virtual-time.ts';
-import { Cluster } from './cluster.ts';
+import { Cluster, type Origin } from './cluster.ts';
 import type { ClusterData } from './cluster-data.ts';
 import { lastWriteMs } from './timing.ts';
 
@@ -25,6 +25,8 @@ export class Site {
   readonly name: string;
   readonly links: Links;
   cluster: Cluster;
+  /** The clusters after its first, oldest first. */
+  readonly replacements: { readonly cluster: Cluster; readonly origin: Origin }[] = [];
   acknowledged = 0;
   /** Its client stops writing at this time. */
   lastWriteMs = lastWriteMs;
@@ -57,9 +59,10 @@ export class Site {
   }
 
   /** Starts a cluster in the place of the stopped one. */
-  replaceCluster(data: ClusterData): void {
+  replaceCluster(data: ClusterData, origin: Origin): void {
     this.cluster.history.end(this.#world.clock.nowMs());
     this.cluster = new Cluster(this.#world, data, this.cluster);
+    this.replacements.push({ cluster: this.cluster, origin });
   }
 
   /** Returns a write that makes one revision. No value occurs twice in a run. */

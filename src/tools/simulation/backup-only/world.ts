@@ -59,6 +59,8 @@ export class BackupWorld {
   damage: SilentDamage | null = null;
   /** The snapshots that began a dispute after a revert that nothing could tell from damage. */
   readonly hiddenReverts = new Set<string>();
+  /** S40: the lineages whose data an operator has given up. */
+  readonly givenUp = new Set<string>();
   onStoreChange: (change: StoreChange, writer: BackupMachine) => void = () => undefined;
   /** The cluster behind the wrong endpoint, which no machine should back up. */
   readonly stranger: Site | null;

@@ -161,6 +161,7 @@ export const backupRoles: Readonly<Record<BackupFaultKind, Omit<Role, 'hasStruck
   'rolled-back': { turn: 'outage', leadMs: 200 },
   'same-revision': { turn: 'outage', leadMs: 200 },
   replaced: { turn: 'outage', leadMs: 200 },
+  reinstalled: { turn: 'outage', leadMs: 200 },
   // The backup store
   'store-down': { turn: 'impairment' },
   'store-full': { turn: 'impairment' },

@@ -1,0 +1,61 @@
+import type { Guard } from './guard.ts';
+
+const inSimulation = (test: string) => ({ file: 'test/simulation/backup-only.test.ts', test });
+const inKeys = (test: string) => ({
+  file: 'test/unit/cluster/backup-only/data-loss/key-sample.test.ts',
+  test,
+});
+
+export const dataLossGuards: readonly Guard[] = [
+  {
+    id: 'S40-compared',
+    rule: 'S40',
+    guard: 'the first snapshot of a lineage is compared with the backup before it',
+    prevents: 'An empty etcd becomes the newest backup, and status stays green.',
+    file: 'src/cluster/backup/snapshots/take-and-upload-snapshot.ts',
+    find: 'past.newest === null ? request.compareWithEarlier : undefined',
+    without: 'undefined',
+    caughtBy: inSimulation('an etcd that is wiped does not'),
+  },
+  {
+    id: 'S40-by-keys',
+    rule: 'S40',
+    guard: 'the keys show a new installation whose ID and position look like a gap',
+    prevents: 'A reinstalled cluster that has passed the old revision displaces the backup.',
+    file: 'src/cluster/backup-only/data-loss/key-sample.ts',
+    find: '[...current].some(contradicts)',
+    without: 'false',
+    caughtBy: inKeys('a new installation that is past the old revision'),
+    alsoCaughtBy: inSimulation('an etcd that is reinstalled'),
+  },
+  {
+    id: 'S40-latest-asks',
+    rule: 'S40',
+    guard: 'latest asks while a loss is open',
+    prevents: 'An operator restores the empty cluster.',
+    file: 'machines/backup/planner/plan-restore.ts',
+    find: 'if (requester.isLineageCertain) return latest;',
+    without: 'return latest;',
+    caughtBy: inSimulation('an etcd that is wiped with the same cluster ID'),
+  },
+  {
+    id: 'S40-retention',
+    rule: 'S40',
+    guard: "retention keeps a lost cluster's last restore point",
+    prevents: 'The backups of the empty cluster make the real ones expire.',
+    file: 'machines/backup/retention.ts',
+    find: '...heldForLoss(request.entries, lineage),',
+    without: '',
+    caughtBy: inSimulation('an etcd that is wiped twice'),
+  },
+  {
+    id: 'S40-repeated',
+    rule: 'S40',
+    guard: "a lineage's later snapshots repeat its loss",
+    prevents: 'The second snapshot of the empty cluster ends the alarm.',
+    file: 'src/cluster/backup/snapshots/save-snapshot.ts',
+    find: '...(dataLoss && { dataLoss: { ...dataLoss, keys } }),',
+    without: '',
+    caughtBy: inSimulation('an etcd that is wiped does not'),
+  },
+];
