@@ -15,7 +15,7 @@ export const dataLossGuards: readonly Guard[] = [
     file: 'src/cluster/backup/snapshots/take-and-upload-snapshot.ts',
     find: 'past.newest === null ? request.compareWithEarlier : undefined',
     without: 'undefined',
-    caughtBy: inSimulation('an etcd that is wiped does not'),
+    caughtBy: inSimulation('an etcd that is wiped with a new ID'),
   },
   {
     id: 'S40-by-keys',
@@ -56,6 +56,6 @@ export const dataLossGuards: readonly Guard[] = [
     file: 'src/cluster/backup/snapshots/save-snapshot.ts',
     find: '...(dataLoss && { dataLoss: { ...dataLoss, keys } }),',
     without: '',
-    caughtBy: inSimulation('an etcd that is wiped does not'),
+    caughtBy: inSimulation('an etcd that is wiped with a new ID'),
   },
 ];

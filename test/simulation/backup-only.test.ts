@@ -109,11 +109,16 @@ test.each([0, 10_000])(
 );
 
 test.each([
-  ['wiped', 'replaced', 41.001, []],
-  ['wiped with the same cluster ID', 'replaced', 41, []],
-  ['reinstalled while e2d is stopped', 'reinstalled', 41, [fault('backup-stopped', 40, 60)]],
-  ['wiped twice', 'replaced', 41, [fault('replaced', 80, 82)]],
-] as const)('S40: an etcd that is %s does not displace its backup', async (_, kind, atS, more) => {
+  ['an etcd that is wiped with a new ID', 'replaced', 41.001, []],
+  ['an etcd that is wiped with the same cluster ID', 'replaced', 41, []],
+  [
+    'an etcd that is reinstalled while e2d is stopped',
+    'reinstalled',
+    41,
+    [fault('backup-stopped', 40, 60)],
+  ],
+  ['an etcd that is wiped twice', 'replaced', 41, [fault('replaced', 80, 82)]],
+] as const)('S40: %s does not displace its backup', async (_, kind, atS, more) => {
   const loss = { ...fault(kind, 41, 45), atMs: Math.round(atS * 1_000) };
   const retention = { keepMs: 20_000, snapshotEveryMs: 30_000, verifyIntervalMs: 20_000 };
   const { lineages } = await passing([loss, ...more], retention);

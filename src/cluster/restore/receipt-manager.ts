@@ -97,7 +97,7 @@ export class ReceiptManager {
       node,
       source: { name: isOwnData(id) ? `data of ${node}` : id, revision, lineage: null },
       verifiedRevision: data.verifiedRevision,
-      keys: data.keys ?? null,
+      ...(data.keys !== undefined && { keys: data.keys }),
       before: { lineage: replaces ?? null, clusterId },
       after: { lineage, clusterId: null, revision: null },
       leftBehind: discarded && {
