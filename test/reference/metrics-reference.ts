@@ -26,7 +26,6 @@ const complete = {
   diskSpace: { freeBytes: 1, neededBytes: 1 },
   verdicts: { etcd: unknown, quorum: null, backup: { state: 'healthy' }, certificates: null },
   security: { tlsStep: 'on', isTlsStepComplete: true },
-  backupOnly: { endpoints: [] },
   pause: null,
   needsOperator: false,
   autoScaling: { pendingHook: null, problems: [] },

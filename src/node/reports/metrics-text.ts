@@ -287,11 +287,11 @@ function backupVerdictGauge({ verdicts }: StatusReport): Gauge {
   );
 }
 
-function dataLossGauge({ backupOnly, snapshots }: StatusReport): Gauge {
+function dataLossGauge({ snapshots }: StatusReport): Gauge {
   return gauge(
     'e2d_backup_source_lost_data',
-    'Whether etcd has lost the data that e2d backup had backed up. Only e2d backup has it.',
-    backupOnly ? Number(snapshots?.health?.dataLoss !== undefined) : null,
+    'Whether etcd has lost the data that e2d backup had backed up. Always 0 for a cluster that e2d runs.',
+    snapshots?.health ? Number(snapshots.health.dataLoss !== undefined) : null,
   );
 }
 
