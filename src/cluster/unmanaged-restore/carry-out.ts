@@ -99,7 +99,11 @@ async function stopPods(paths: readonly string[], host: RestoreHost): Promise<vo
 
 /** S2: two clusters must never serve at the addresses of one. */
 async function otherClusterIn(record: RestoreRecord, { probe }: RestoreHost) {
-  const others = peersInTheWay(await probe.all(record.peers), record.clusterId);
+  const { peers, clusterId, calledOff } = record;
+  // The restore may be called off because it waits for a cluster that has to keep running.
+  const others = peersInTheWay(await probe.all(peers), clusterId).filter(
+    ({ answer }) => calledOff === undefined || isOfCluster(answer, calledOff),
+  );
   if (others.length === 0) return null;
   const list = others.map(({ name, url, answer }) => `${name} (${url}, ${describeAnswer(answer)})`);
   const advice =

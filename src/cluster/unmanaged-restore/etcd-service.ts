@@ -49,7 +49,8 @@ export async function memberOfUnit(
   const environment = [...variables].map(([name, value]) => `${name}=${value}`);
   const version = await readBinaryVersion(binary, signal).catch(() => null);
   const file = startedFlags(command, environment).get('config-file');
-  const fileText = file ? await readText(hostPath(file)) : null;
+  const fileText = file ? await readText(hostPath(file)).catch(() => null) : null;
+  if (file && fileText === null) return heldMember(unit);
   const { flags } = givenFlags({ args, environment, fileText }, { version, contains: () => true });
   const [user, group] = [await property('User'), await property('Group')];
   return memberFromFlags(flags, hostPath, {

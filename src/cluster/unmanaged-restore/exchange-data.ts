@@ -1,6 +1,6 @@
 import { mkdir, readdir, rename, rm, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { hasMember } from '../../adapters/etcd/data-dir/member-layout.ts';
+import { hasMember, linkTarget } from '../../adapters/etcd/data-dir/member-layout.ts';
 import { settleMember } from '../../adapters/etcd/data-dir/mounted-member.ts';
 import { moveIntoPlace, moveMemberTo } from '../../adapters/etcd/data-dir/move-aside.ts';
 import { writeFileAtomically } from '../../base/files/atomic-file.ts';
@@ -31,6 +31,20 @@ export async function stageData(built: string, place: string, member: UnmanagedM
 
 export function isStaged({ member, incoming }: RestoreRecord): Promise<boolean> {
   return isFile(join(member.dataDir, incoming, 'snap', 'db'));
+}
+
+/** A link moves aside with the old data, so the restored data does not reach the link's disk. */
+export async function linkWarnings({ dataDir, walDir }: UnmanagedMember): Promise<string[]> {
+  const warnings: string[] = [];
+  for (const name of ['member', 'member/snap', ...(walDir === null ? ['member/wal'] : [])]) {
+    const target = await linkTarget(join(dataDir, name));
+    if (target === null) continue;
+    warnings.push(
+      `${join(dataDir, name)} is a link to ${target}, which keeps the old files. The restored ` +
+        `ones will be on the disk of ${dataDir}.`,
+    );
+  }
+  return warnings;
 }
 
 const blockerOf = ({ dataDir }: UnmanagedMember) => join(dataDir, 'proxy');

@@ -60,7 +60,7 @@ export async function findMember(
 
 /** Lists the members on this machine. For each data directory, the best description is first. */
 async function candidatesFor(
-  { unit, manifest }: MemberRequest,
+  { unit, manifest, dataDir }: MemberRequest,
   signal: AbortSignal,
 ): Promise<readonly UnmanagedMember[]> {
   const pods = await Promise.all((await readStaticPods(manifest)).map(memberOfPod));
@@ -70,6 +70,7 @@ async function candidatesFor(
   return [...pods, ...running, ...units]
     .flatMap((one) => one ?? [])
     .filter(({ supervisor }) => {
+      if (dataDir !== null && supervisor.kind === 'other') return true;
       if (unit !== null) return supervisor.kind === 'unit' && supervisor.name === unit;
       return manifest === null || (supervisor.kind === 'manifest' && supervisor.path === manifest);
     });
@@ -85,10 +86,11 @@ async function memberOfProcess(pid: number, signal: AbortSignal): Promise<Unmana
   const isUnit =
     found.kind === 'unit' && (await propertyOf(found.name, 'Transient', signal)) !== 'yes';
   const credentials = await readCredentials(pid);
-  const binary = await readProcessLink(pid, 'exe');
+  // Any user can start a process named etcd, and root must not run its binary.
+  const binary = isUnit ? await readProcessLink(pid, 'exe') : null;
   return memberFromFlags(etcd.flags, (path) => path, {
     owner: credentials && { uid: credentials.uid, gid: credentials.gid },
-    version: await readBinaryVersion(`/proc/${pid}/exe`, signal).catch(() => null),
+    version: binary && (await readBinaryVersion(`/proc/${pid}/exe`, signal).catch(() => null)),
     binDir: binary && dirname(binary),
     supervisor: isUnit ? found : { kind: 'other' },
   });

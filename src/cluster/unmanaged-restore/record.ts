@@ -1,12 +1,13 @@
 import { join } from 'node:path';
 import { z } from 'zod';
+import { readDatabaseEnd } from '../../adapters/etcd/data-dir/database-end.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
 import { writeFileAtomically } from '../../base/files/atomic-file.ts';
 import { nullIfMissing } from '../../base/files/missing.ts';
 import { readText } from '../../base/files/text.ts';
 import { refused } from '../recovery/refusals.ts';
 import { readLocalOwner } from './local-cluster.ts';
-import { memberSchema, type UnmanagedMember } from './member.ts';
+import { databaseOf, memberSchema, type UnmanagedMember } from './member.ts';
 
 /** The directory in the data directory, and in a separate WAL directory, where a restore works. */
 export const workName = '.e2d-restore';
@@ -37,6 +38,8 @@ const recordSchema = z.object({
   /** The data to install, and its cluster. */
   incoming: placeSchema,
   clusterId: z.string(),
+  /** For a call-off, the cluster that the restore created. */
+  calledOff: z.string().optional(),
   /** Where the data that it replaces goes. */
   outgoing: placeSchema,
   /** The data from before the restore. Null if there was none. */
@@ -64,6 +67,14 @@ const pathOf = ({ dataDir }: UnmanagedMember) => join(dataDir, workName, 'restor
 
 export function hasReached({ stage }: RestoreRecord, wanted: Stage): boolean {
   return stages.indexOf(stage) >= stages.indexOf(wanted);
+}
+
+/** Tells whether no client has used the data of a restore, because it never got quorum. */
+export async function isUnused(record: RestoreRecord | null): Promise<boolean> {
+  if (record?.kind !== 'restore' || !hasReached(record, 'stopped')) return false;
+  if (record.stage !== 'started') return record.stage !== 'finished';
+  const end = await readDatabaseEnd(databaseOf(record.member)).catch(() => null);
+  return end?.revision === record.point.finalRevision;
 }
 
 /** Reads the last restore of this member. Null if there is none, or if its data was lost since. */

@@ -89,7 +89,8 @@ export async function memberOfPod(pod: PodContainer): Promise<UnmanagedMember | 
   const version = /:v?(3\.\d+\.\d+)/.exec(container.image)?.[1] ?? null;
   const hostPath = (inside: string) => hostPathIn(pod, inside) ?? resolve('/', inside);
   const file = startedFlags([program, ...args], environment).get('config-file');
-  const fileText = file ? await readText(hostPath(file)) : null;
+  const fileText = file ? await readText(hostPath(file)).catch(() => null) : null;
+  if (file && fileText === null) return null;
   const { flags } = givenFlags({ args, environment, fileText }, { version, contains: () => true });
   if (hostPathIn(pod, flags.get('data-dir') ?? '') === null) return null;
   const { runAsUser = 0, runAsGroup = 0 } = {

@@ -5,12 +5,19 @@ import { systemClock } from '../../base/clock/clock.ts';
 import { pause } from '../../base/clock/pause.ts';
 import { isFile } from '../../base/files/exists.ts';
 import { neverAborts } from '../adoption/restart.ts';
-import { systemctl } from '../adoption/systemd.ts';
+import { propertyOf, systemctl } from '../adoption/systemd.ts';
 import { isLocked } from '../restore/offline/is-locked.ts';
 import { dependentsOf, isUnitStopped, releaseUnit } from './etcd-service.ts';
+import { needsFlag } from './find-member.ts';
 import { databaseOf, type UnmanagedMember } from './member.ts';
 import type { RestoreRecord } from './record.ts';
-import { controlPlaneOf, memberOfPod, readStaticPods, returnManifest } from './static-pods.ts';
+import {
+  controlPlaneOf,
+  memberOfPod,
+  readStaticPods,
+  returnManifest,
+  stoppedPathOf,
+} from './static-pods.ts';
 
 type Stopping = Pick<RestoreRecord, 'manifests' | 'dependents'>;
 
@@ -29,6 +36,21 @@ export async function findWhatStops(
     manifests: { controlPlane: controlPlaneOf(member, pods), etcd: [...etcd] },
     dependents: supervisor.kind === 'unit' ? await dependentsOf(supervisor.name, signal) : [],
   };
+}
+
+/** Refuses a unit that cannot be started, or a manifest that does not exist. */
+export async function requireSupervisor({ supervisor }: UnmanagedMember, signal: AbortSignal) {
+  if (supervisor.kind === 'unit') {
+    const state = await propertyOf(supervisor.name, 'LoadState', signal);
+    if (state === 'loaded') return;
+    throw needsFlag(
+      `systemd cannot start ${supervisor.name}: its state is ${state}.`,
+      "Repair or unmask it, or pass etcd's unit with --unit.",
+    );
+  }
+  if (supervisor.kind !== 'manifest') return;
+  if ((await isFile(supervisor.path)) || (await isFile(stoppedPathOf(supervisor.path)))) return;
+  throw needsFlag(`${supervisor.path} does not exist.`, "Pass etcd's manifest with --manifest.");
 }
 
 /** The lock also shows an etcd in a container, whose paths differ. */

@@ -31,7 +31,12 @@ import { stageData } from '../../../cluster/unmanaged-restore/exchange-data.ts';
 import { needsFlag } from '../../../cluster/unmanaged-restore/find-member.ts';
 import { readLocalCluster } from '../../../cluster/unmanaged-restore/local-cluster.ts';
 import { databaseOf, type UnmanagedMember } from '../../../cluster/unmanaged-restore/member.ts';
-import { type RestoreRecord, workName } from '../../../cluster/unmanaged-restore/record.ts';
+import {
+  hasReached,
+  isUnused,
+  type RestoreRecord,
+  workName,
+} from '../../../cluster/unmanaged-restore/record.ts';
 import type { Invocation } from '../../command.ts';
 import type { Session } from '../../session.ts';
 import { etcdMinorOf, locateEtcdFor } from '../../snapshot/locate-etcd.ts';
@@ -67,15 +72,15 @@ export async function prepareRestore(context: RestoreContext): Promise<PreparedR
   const { member, earlier, invocation, session, host } = context;
   const directory = await mkdtemp(join(member.dataDir, workName, 'build'));
   const file = join(directory, 'snapshot');
-  const end = await readDatabaseEnd(databaseOf(member)).catch(() => null);
-  // No client has seen the revision of a restore that never got quorum.
-  const isUnseen = earlier?.stage !== 'finished' && end?.revision === earlier?.point.finalRevision;
-  const localRevision = isUnseen ? 0 : (end?.revision ?? 0);
+  // The data of a restore that never served belongs to no old cluster.
+  const hasOwnData = !((await isUnused(earlier)) && earlier && hasReached(earlier, 'cleared'));
+  const end = hasOwnData ? await readDatabaseEnd(databaseOf(member)).catch(() => null) : null;
+  const localRevision = end?.revision ?? 0;
   const point = await withStore(session, invocation, (opened) =>
     exportPoint({ to: file, localRevision }, invocation, opened),
   );
   const answer = await host.probe.own(member.peerUrls);
-  const local = await readLocalCluster(member, { answer, keys: point.keys });
+  const local = hasOwnData ? await readLocalCluster(member, { answer, keys: point.keys }) : null;
   const { members, membersFrom } = membersFor(point, local, invocation);
   const own = ownMemberAmong(
     members,
@@ -97,9 +102,11 @@ export async function prepareRestore(context: RestoreContext): Promise<PreparedR
   const incoming = join(workName, basename(directory).replace('build', 'member'));
   await stageData(join(built, 'member'), incoming, member);
   await rm(directory, { recursive: true });
-  // The data of an unfinished restore belongs to no old cluster.
-  const isOld = local !== null && earlier?.stage !== 'installed';
-  const old: readonly OldCluster[] = [point, ...point.lastKnown, ...(isOld ? [local] : [])];
+  const old: readonly OldCluster[] = [
+    point,
+    ...point.lastKnown,
+    ...(local === null ? [] : [local]),
+  ];
   const inherited = earlier === null || earlier.stage === 'finished' ? [] : earlier.peers;
   const peers = [...members, ...old.flatMap(({ voters }) => voters), ...inherited];
   const probed = await host.probe.all(peers.sort(byName));

@@ -1,6 +1,11 @@
 import { basename, join } from 'node:path';
 import { countOf, joinWithAnd } from '../../../../machines/phrases.ts';
-import { answerOf, peersInTheWay } from '../../../../machines/unmanaged-restore/answers.ts';
+import { quorumOf } from '../../../../machines/quorum.ts';
+import {
+  answerOf,
+  isOfCluster,
+  peersInTheWay,
+} from '../../../../machines/unmanaged-restore/answers.ts';
 import { type NamedPeer, sharesAddress } from '../../../../machines/unmanaged-restore/members.ts';
 import { describeAnswer, type Outcome } from '../../../cluster/unmanaged-restore/carry-out.ts';
 import type { UnmanagedMember } from '../../../cluster/unmanaged-restore/member.ts';
@@ -58,10 +63,17 @@ function placesOf({ dataDir, walDir }: UnmanagedMember, place: string): string {
 }
 
 export function previewWarnings(prepared: PreparedRestore, record: RestoreRecord): string[] {
-  const { point, local, own, oldQuorum } = prepared;
+  const { point, local, own, oldQuorum, probed } = prepared;
   const { member, manifests } = record;
   const isOtherId = local !== null && local.clusterId !== (point.clusterId ?? local.clusterId);
+  const running = point.voters.filter(
+    (one) => !sharesAddress(one, own) && isOfCluster(answerOf(one, probed), point.clusterId ?? ''),
+  );
   return [
+    local?.hasBackupKeys !== true &&
+      running.length >= quorumOf(point.voters.length) &&
+      `If ${namesOf(running)} still have their data, and you want no rollback, do not restore. ` +
+        'Remove this member with etcdctl, and add it again.',
     isOtherId &&
       `The backup is of cluster ${point.clusterId}, but this machine has cluster ` +
         `${local.clusterId}. Check that this is the right backup.`,

@@ -4,17 +4,26 @@ import { resolvePaths } from '../../../base/config/paths.ts';
 import { E2dError, textOf } from '../../../base/errors/e2d-error.ts';
 import { refused } from '../../../cluster/recovery/refusals.ts';
 import { carryOut, exchangeData } from '../../../cluster/unmanaged-restore/carry-out.ts';
-import { hasData, isStaged } from '../../../cluster/unmanaged-restore/exchange-data.ts';
+import {
+  hasData,
+  isStaged,
+  linkWarnings,
+} from '../../../cluster/unmanaged-restore/exchange-data.ts';
 import { findMember, refuseManaged } from '../../../cluster/unmanaged-restore/find-member.ts';
 import { readLocalOwner } from '../../../cluster/unmanaged-restore/local-cluster.ts';
 import { openPeerProbe } from '../../../cluster/unmanaged-restore/probe-peers.ts';
 import {
   hasReached,
+  isUnused,
   type RestoreRecord,
   readRecord,
   writeRecord,
 } from '../../../cluster/unmanaged-restore/record.ts';
-import { findWhatStops, isEtcdRunning } from '../../../cluster/unmanaged-restore/supervise.ts';
+import {
+  findWhatStops,
+  isEtcdRunning,
+  requireSupervisor,
+} from '../../../cluster/unmanaged-restore/supervise.ts';
 import { inWorkspace } from '../../../cluster/unmanaged-restore/workspace.ts';
 import type { Invocation } from '../../command.ts';
 import { commandLineWith } from '../../output/command-line.ts';
@@ -71,7 +80,7 @@ export async function run(invocation: Invocation): Promise<number> {
 }
 
 async function restore(context: RestoreContext): Promise<void> {
-  const { earlier, invocation } = context;
+  const { member, earlier, invocation } = context;
   if (!namesPoint(invocation))
     throw usageError('Pass a snapshot ID, "latest", --to-time or --to-revision.', invocation);
   await refuseUnstoppable(context);
@@ -95,7 +104,10 @@ async function restore(context: RestoreContext): Promise<void> {
   invocation.terminal.out(renderPreview(prepared, draft));
   const isPending = earlier !== null && !hasReached(earlier, 'started');
   const replaces = isPending ? [`This replaces the unfinished ${describe(earlier)}.`] : [];
-  printWarnings([...previewWarnings(prepared, draft), ...replaces], invocation);
+  printWarnings(
+    [...previewWarnings(prepared, draft), ...(await linkWarnings(member)), ...replaces],
+    invocation,
+  );
   if (isOn('dry-run', invocation)) return;
   await confirmRestore(prepared, context);
   await finishing(context, async () => {
@@ -125,7 +137,7 @@ async function newRecord(
 }
 
 /** S27: finds what would keep the member from stopping, or from starting on the restored data. */
-async function refuseUnstoppable({ member, invocation }: RestoreContext): Promise<void> {
+async function refuseUnstoppable({ member, invocation, session }: RestoreContext): Promise<void> {
   const { supervisor, dataDir, walDir, name, forcesNewCluster } = member;
   if (forcesNewCluster) {
     throw refused(
@@ -133,6 +145,7 @@ async function refuseUnstoppable({ member, invocation }: RestoreContext): Promis
       'Remove that flag, restart etcd, and run this command again.',
     );
   }
+  await requireSupervisor(member, session.signal);
   if (supervisor.kind !== 'other' || !(await isEtcdRunning(member))) return;
   const flags = {
     'data-dir': dataDir,
@@ -155,7 +168,7 @@ async function confirmRestore(prepared: PreparedRestore, context: RestoreContext
   await confirm({
     sentence: `This replaces the data of ${prepared.own.name} as described above.`,
     word: needsLineage ? prepared.point.lineage : 'restore',
-    command: commandLineWith('--yes', prepared.pinned),
+    command: commandLineWith('--yes', prepared.pinned, ['again']),
     ...(isYes && { problem: 'Old members could still form a quorum, so --yes requires --lineage' }),
     terminal: invocation.terminal,
     signal: session.signal,
@@ -172,14 +185,15 @@ function isUntouched({ stage, old, outgoing }: RestoreRecord): boolean {
   return stage === 'confirmed' && (old?.place ?? outgoing) === outgoing;
 }
 
-/** The way back leads past a restore that never started. */
+/** The way back leads past a restore that never served. */
 async function oldDataFor(
   { outgoing }: Pick<RestoreRecord, 'outgoing'>,
   earlier: RestoreRecord | null,
   { member }: RestoreContext,
 ): Promise<RestoreRecord['old']> {
-  if (earlier?.kind === 'restore' && !hasReached(earlier, 'started') && !isUntouched(earlier))
-    return earlier.old;
+  const hasInherited =
+    earlier?.kind === 'restore' && earlier.stage === 'confirmed' && !isUntouched(earlier);
+  if (earlier !== null && (hasInherited || (await isUnused(earlier)))) return earlier.old;
   if (!(await hasData(member))) return null;
   return { place: outgoing, clusterId: (await readLocalOwner(member))?.clusterId ?? null };
 }
@@ -194,6 +208,14 @@ async function repeat(record: RestoreRecord, context: RestoreContext): Promise<v
     invocation.terminal.out(text);
   } else invocation.terminal.out(`Continuing the ${describe(record)}.\n`);
   if (record.stage === 'finished' || isOn('dry-run', invocation)) return;
+  // etcd may have served for a long time since the first confirmation.
+  if (record.stage === 'confirmed') {
+    const question = {
+      sentence: `This replaces the data of ${record.own.name}.`,
+      word: record.kind,
+    };
+    await confirmUnlessYes(question, invocation, context.session.signal);
+  }
   await finishing(context, async () => record);
 }
 
@@ -214,7 +236,7 @@ async function callOff(context: RestoreContext): Promise<void> {
   const record: RestoreRecord = {
     ...earlier,
     ...(await newRecord('call-off', context)),
-    ...{ incoming: place, clusterId, old: null },
+    ...{ incoming: place, clusterId, old: null, calledOff: earlier.clusterId },
     stage: isExchange ? 'confirmed' : 'installed',
   };
   invocation.terminal.out(renderCallOff(record, isExchange));

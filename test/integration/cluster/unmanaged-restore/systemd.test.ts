@@ -172,10 +172,13 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
     const first = await start(command);
     const printed = await first.printed(forOthers);
     expect(printed).toBe(forOthers.exec(unfinished)?.[0]);
+    // By mistake, the second member starts a restore of its own.
+    const mistake = await machine.fails(`${command.replace('n1', 'n2')} --wait 1s`);
     // The settings of a stopped member come from its unit.
-    await machine.run('systemctl stop etcd-n2 etcd-n3');
+    await machine.run('systemctl stop etcd-n3');
     await first.printed(/Waiting for quorum. Run the command above on n2 .* and n3/);
-    await machine.run(`${printed} --name n2`);
+    const oldData = /old data will be kept in (\S+)/.exec(mistake)?.[1];
+    expect(await machine.run(`${printed} --name n2`)).toContain(`old data is in ${oldData}`);
     await first.exited;
     await machine.run(`${printed} --name n3`);
     for (const name of names)
@@ -199,6 +202,22 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
     await machine.run('test ! -e /var/lib/etcd/n4');
     const output = await machine.run(/then run: (.*)/.exec(refusal)?.[1] ?? 'false');
     expect(await keysAt('n4', finalRevisionIn(output))).toEqual(point.keys);
+  });
+
+  test('S28: is called off while it waits for a cluster that keeps running', async () => {
+    const original = argsOf('n1', `n1=${urlOf('n1', 2380)}`).join(' ');
+    await machine.run(`systemd-run --unit original /usr/local/bin/etcd ${original}
+      etcdctl --endpoints ${urlOf('n4')} put kept 1`);
+    await untilServing(urlOf('n1'));
+    const unfinished = await machine.fails(
+      `${restore} ${point.name} --name n4 --again --yes --lineage ${point.lineage} --wait 1s`,
+    );
+    expect(unfinished).toContain('Waiting for n1');
+    await machine.run(
+      `${/old data, run: (.*)/.exec(unfinished)?.[1]} --yes; systemctl stop original`,
+    );
+    await untilServing(urlOf('n4'));
+    expect((await get('n4', 'kept')).count).toBe(1);
   });
 
   test('needs a stopped etcd under another supervisor', async () => {
@@ -242,7 +261,7 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
     expect(refusal).toContain('Members, as in the running cluster');
     const { output, steps } = await killAfterEachStep(
       machine,
-      (/then run: (.*)/.exec(refusal)?.[1] ?? 'false').replace(' --again', ''),
+      /then run: (.*)/.exec(refusal)?.[1] ?? 'false',
       'if [ $step = /etc/kubernetes/stopped-by-e2d/etcd.yaml ] && pgrep -x kube-apiserver; then exit 1; fi',
     );
     expect(steps).toContain('/etc/kubernetes/stopped-by-e2d/etcd.yaml');
