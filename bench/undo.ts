@@ -73,6 +73,7 @@ try {
     const since = new Date(Date.parse(record.takenAt) + (minutes - count) * 60_000).toISOString();
     const use = await measureCommand([
       'undo',
+      '--all',
       '--since',
       since,
       '--state-dir',
