@@ -1,3 +1,4 @@
+import { largest } from '../../../../machines/plain-data.ts';
 import type { SearchContext } from '../changes-after.ts';
 import type { RestoreOptions } from '../key-plan.ts';
 import { type ClassifiedWrite, commonPrefix, type Write } from './classify-writes.ts';
@@ -72,7 +73,7 @@ export async function mistakeOf(actions: readonly Action[], root: string, contex
     actions,
     writes: inOrder([...own.values()]),
     routine: inOrder([...routine.values()]),
-    endMs: Math.max(...actions.map(({ endMs }) => endMs)),
+    endMs: largest(actions.map(({ endMs }) => endMs)),
   };
 }
 
