@@ -11,14 +11,14 @@ const byOutageTest = 'test/pods/chart-outages.test.ts runs it';
 
 /** The last test in each *-page.test.ts of test/pods checks that it has run these blocks. */
 const pagesRunInPods =
-  /^docs\/(helm(\/security|\/turn-on-tls)?|(backup|restore)\/kubeadm-and-k3s)\.md: (?!k3s)/;
+  /^docs\/(helm(\/security|\/turn-on-tls)?|backup\/kubeadm-and-k3s|runbooks\/etcd-lost-its-data)\.md: (?!k3s)/;
 
 /** The code blocks that no test runs verbatim, and why. */
 const exempt: Readonly<Record<string, string>> = {
   'CONTRIBUTING.md: Get started': 'installs packages and runs the tests',
   'README.md: Quick start': 'installs packages and runs the tests',
   'README.md: Quick start, 2': 'test/integration/packaging/npm-package.test.ts does the same',
-  'docs/restore/kubeadm-and-k3s.md: k3s and RKE2': 'needs k3s',
+  'docs/runbooks/etcd-lost-its-data.md: k3s and RKE2': 'needs k3s',
   'docs/backup/replica.md: Check the replica': likeCopyTest,
   'docs/backup/replica.md: Keep a second copy of the backups':
     'test/integration/cluster/restore/copy.test.ts runs it',

@@ -1,26 +1,32 @@
-/** Follows the pages `kubeadm-and-k3s.md` and `undo.md` on a kubeadm cluster, in one story. */
+/** Follows `kubeadm-and-k3s.md`, its runbook and `undo.md` on a kubeadm cluster, in one story. */
 import { X509Certificate } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { projectDirectory } from '../../architecture/project-files.ts';
-import { run } from '../../support/pods/commands.ts';
+import type { CheckedWriter } from '../../support/pods/checked-writer.ts';
 import { buildImage } from '../../support/pods/images.ts';
 import { homePath, joinControlPlane, prepareInit, reinstall } from '../../support/pods/kubeadm.ts';
 import { addressOf, backupStore, clusterPath, kubeadmNodes } from '../../support/pods/layout.ts';
 import { powerOff } from '../../support/pods/nodes.ts';
 import { docsShellBlocks, printed } from '../../support/printed-blocks.ts';
+import { previewedRevisions, type Restore, restore, startWriter } from './restore-steps.ts';
 import { confirming, eventually, inPod, sh } from './shell.ts';
 import { undoAccidents } from './undo-accidents.ts';
 
 const unreachable = "If the backup's pod is unreachable";
 const locations = [...docsShellBlocks().keys()].filter(
-  (at) => at.includes('/kubeadm-and-k3s.md') || at.endsWith(unreachable),
+  (at) => /\/(kubeadm-and-k3s|etcd-lost-its-data)\.md/.test(at) || at.endsWith(unreachable),
 );
 const prefix = `kubeadm-${Date.now()}`;
 const followed = new Set<string>();
 const backupPods = '-n kube-system pods -l app.kubernetes.io/name=e2d-backup';
+
+const etcdContainers = 'labels."io.kubernetes.container.name"==etcd';
+const killEtcd = `for id in $(ctr -n k8s.io containers list -q '${etcdContainers}'); do
+    ctr -n k8s.io tasks kill -s 9 $id || :
+  done`;
 
 /** Returns a block of these pages, with the bucket filled in. */
 function block(heading: string): string {
@@ -29,13 +35,7 @@ function block(heading: string): string {
   return printed(location).replace('BUCKET', `${backupStore.bucket}/${prefix}`);
 }
 
-const step = (n: number) => block(`Roll back the whole cluster${n === 1 ? '' : `, ${n}`}`);
-const exportAt = (time: string) => step(1) + step(2).replace(/\S+:00Z/, time);
-
-function restoreOf(nodes: readonly string[]): string {
-  const members = nodes.map((node) => `${node}=https://${addressOf(node)}:2380`);
-  return step(4).replace(/-n 1 (\S+) \S+/, `-n ${nodes.length} $1 ${members.join()}`);
-}
+const settings = () => block('Restore');
 
 const setting = (field: string) =>
   eventually(`kubectl -n shop get configmap settings -o jsonpath={.${field}}`);
@@ -43,7 +43,7 @@ const revision = async () => Number(await setting('metadata.resourceVersion'));
 const getKey = 'e2d snapshot get-key /registry/configmaps/shop/settings --yaml';
 const backedUpAt = (point: string | number) => eventually(`${inPod} ${getKey} --at ${point}`);
 const movedAside = (node: string) =>
-  readdirSync(clusterPath(node, 'var/lib/etcd')).filter((name) => name.endsWith('.restored'));
+  readdirSync(clusterPath(node, 'var/lib/etcd')).filter((name) => name.includes('before-restore'));
 const podState = () =>
   sh(`kubectl get ${backupPods} -o jsonpath='{..containerID} {..restartCount}'`);
 
@@ -63,26 +63,96 @@ async function quietTime(): Promise<string> {
   return time;
 }
 
-/** The ranges in step 1's list, the newest first. */
-async function ranges() {
-  const rows = [...(await sh(step(1))).matchAll(/^(\S+Z) .* (\w+)$/gm)];
-  return rows.map(([, from = '', lineage = '']) => ({ fromMs: Date.parse(from), lineage }));
+/** Starts a client, and returns it with a revision of its writes that is backed up. */
+async function writeBeforeLoss(nodes: readonly string[]) {
+  const writer = await startWriter(nodes);
+  const backedUp = writer.lastRevision;
+  await writeAndBackUp(`before-${backedUp}`);
+  return { writer, backedUp, value: `before-${backedUp}` };
 }
 
-async function exportBefore(lostAtMs: number): Promise<void> {
-  const { lineage } =
-    (await ranges()).find(({ fromMs }) => fromMs < lostAtMs) ?? expect.unreachable();
-  await sh(step(1) + block("Restore after etcd's disk is lost").replace('LINEAGE', lineage));
+interface Expected {
+  readonly writer: CheckedWriter;
+  readonly value: string;
+  /** The restored revision must be at least this one. */
+  readonly backedUp: number;
+  readonly nodes?: readonly string[];
 }
 
-async function expectRestored(value: string, oldRevision: number): Promise<void> {
+/** Checks the data, Kubernetes and the backup. Returns the number of discarded writes. */
+async function expectRestored(output: string, expected: Expected): Promise<number> {
+  const { writer, value, backedUp, nodes = ['n1'] } = expected;
+  const revisions = previewedRevisions(output);
+  expect(revisions.restored).toBeGreaterThanOrEqual(backedUp);
+  await writer.hasWritten(10, 300_000);
+  const discarded = await writer.assertRestored(revisions);
   expect(await setting('data.value')).toBe(value);
   await writeAndBackUp(`after-${value}`);
-  expect(await revision()).toBeGreaterThan(oldRevision + 900_000_000);
+  await eventually(`${inPod} e2d snapshot verify --max-age 1m`);
+  expect(await revision()).toBeGreaterThan(revisions.restored + 900_000_000);
+  for (const node of nodes) {
+    const server = `--server https://${addressOf(node)}:6443`;
+    await eventually(`kubectl ${server} -n shop get cm settings -o yaml | grep after-${value}`);
+  }
   // A new pod needs the controllers, the scheduler and a kubelet.
   await sh('kubectl -n shop rollout restart deploy/web');
   await eventually('kubectl -n shop rollout status deploy/web --timeout 30s');
   await eventually('kubectl wait nodes --all --for condition=Ready');
+  await writer.assertNothingLost();
+  return discarded;
+}
+
+/** Rolls back a mistake while a client writes, and returns a time at which the mistake was live. */
+async function rollBack(where: Pick<Restore, 'nodes' | 'killedOn'>): Promise<string> {
+  const { nodes = ['n1'] } = where;
+  const before = await writeBeforeLoss(nodes);
+  const time = await quietTime();
+  await writeAndBackUp('mistake');
+  const [mistakeTime, kept] = [await quietTime(), nodes.map((node) => movedAside(node).length)];
+  const [list = '', command = ''] = block('Restore, 3')
+    .replace(/\S+:00Z/, time)
+    .split('\n');
+  await sh(settings() + list);
+  const output = await restore({ ...where, settings: settings(), command });
+  expect(await expectRestored(output, { ...before, nodes })).toBeGreaterThan(0);
+  expect(nodes.map((node) => movedAside(node).length - 1)).toEqual(kept);
+  return mistakeTime;
+}
+
+/** Wipes the disks, lets the kubelets start empty members, and restores. */
+async function loseDisks(where: Pick<Restore, 'nodes' | 'killedOn'>): Promise<void> {
+  const { nodes = ['n1'] } = where;
+  const before = await writeBeforeLoss(nodes);
+  const { lineage } = JSON.parse(await sh(`${inPod} e2d status --json`)).cluster;
+  const wipe = 'find /var/lib/etcd -mindepth 1 -delete';
+  for (const lines of [wipe, killEtcd]) await Promise.all(nodes.map((node) => sh(lines, node)));
+  await expect.poll(() => before.writer.lastRevision).toBeLessThan(before.backedUp);
+  const verify = `${settings()}e2d snapshot verify --max-age 1h`;
+  await expect.poll(() => sh(verify).catch(String)).toContain('lost its data');
+  const command = block('Restore, 2').trim();
+  await expect(sh(settings() + command)).rejects.toThrow(lineage);
+  const output = await restore({
+    ...where,
+    settings: settings(),
+    command: `${command} --lineage ${lineage}`,
+  });
+  expect(await expectRestored(output, { ...before, nodes })).toBeGreaterThan(0);
+}
+
+/** Replaces these machines with one new n1, which has only the saved files. */
+async function moveToNewMachine(nodes: readonly string[]): Promise<string> {
+  const before = await writeBeforeLoss(nodes);
+  const saved = readFileSync(homePath('n1', 'saved.tar'));
+  await Promise.all(nodes.map(reinstall));
+  writeFileSync(homePath('n1', 'saved.tar'), saved);
+  const lines = block('On a new machine').replace('cp1=', 'n1=').trim().split('\n');
+  const command = lines.pop() ?? '';
+  await sh(`tar -xf saved.tar\n${[...lines, ...lines].join('\n')}`);
+  const output = await restore({ settings: settings(), command });
+  await sh(block('On a new machine, 2'));
+  for (const node of nodes.slice(1)) await eventually(`kubectl delete node ${node}`);
+  await expectRestored(output, before);
+  return output;
 }
 
 async function deleteAndRestoreNamespace(): Promise<void> {
@@ -144,83 +214,35 @@ test('the backup continues with the certificate from kubeadm certs renew', async
   await sh('kubeadm certs renew all');
   expect(await serial()).not.toBe(oldSerial);
   // kubeadm asks for a restart of the control plane, so e2d must connect again.
-  await sh(`${step(3)}mv /etc/kubernetes/stopped/* /etc/kubernetes/manifests`);
+  await sh(killEtcd);
   await writeAndBackUp('renewed');
   expect(await podState()).toBe(oldState);
 });
 
-test('a rollback survives steps that are pasted twice or too early', async () => {
-  const time = await quietTime();
-  await writeAndBackUp('mistake');
-  const [oldRevision, oldState] = [await revision(), await podState()];
-  const mistakeTime = await quietTime();
-  await sh(exportAt(time).repeat(2));
-  expect(await sh('stat -c %a /var/lib/before.db')).toBe('600');
-  await expect(sh(restoreOf(['n1']))).rejects.toThrow('etcd.yaml: No such file');
-  await sh(step(3).repeat(2));
-  await expect(sh(step(5))).rejects.toThrow('No such file');
-  await expect(sh('kubectl get --raw /readyz')).rejects.toThrow('refused');
-  await sh(restoreOf(['n1']));
-  await expect(sh(restoreOf(['n1']))).rejects.toThrow(/exited with code 2/);
-  await sh(step(5));
-  await expect(sh(step(5))).rejects.toThrow('No such file');
-  await expectRestored('renewed', oldRevision);
-  expect(movedAside('n1')).toHaveLength(1);
+test('a rollback continues after a kill at each step', async () => {
+  const oldState = await podState();
+  const mistakeTime = await rollBack({ killedOn: ['n1'] });
   expect(await podState()).toBe(oldState);
   expect(await backedUpAt(mistakeTime)).toContain('mistake');
 });
 
-test('a lost disk is restored, although the pod has backed up the empty etcd', async () => {
-  const [oldRevision, lostAtMs] = [await revision(), Date.parse(await quietTime())];
-  await sh(`rm -rf /var/lib/etcd/*
-    for id in $(ctr -n k8s.io containers list -q 'labels."io.kubernetes.container.name"==etcd'); do
-      ctr -n k8s.io tasks kill -s 9 $id || :
-    done`);
-  await expect.poll(async () => (await ranges())[0]?.fromMs).toBeGreaterThan(lostAtMs);
-  await sh(step(3));
-  await exportBefore(lostAtMs);
-  await sh(restoreOf(['n1']));
-  await sh(step(5));
-  await expectRestored('after-renewed', oldRevision);
-});
+test('a lost disk is restored, although the pod has backed up the empty etcd', () => loseDisks({}));
 
 test('a new machine needs only the bucket and the saved files', async () => {
-  await writeAndBackUp('last');
-  const [oldRevision, saved] = [await revision(), readFileSync(homePath('n1', 'saved.tar'))];
-  await reinstall('n1');
-  writeFileSync(homePath('n1', 'saved.tar'), saved);
-  await sh(`tar -xf saved.tar\n${block('On a new machine').repeat(2)}`);
-  await exportBefore(Date.now());
-  await sh(step(3));
-  await sh(restoreOf(['n1']));
-  await sh(block('On a new machine, 2'));
-  await expect(sh(block('On a new machine, 2'))).rejects.toThrow('No such file');
-  await expectRestored('last', oldRevision);
+  await moveToNewMachine(['n1']);
 });
 
-test('three members are rolled back', async () => {
-  const [, ...others] = kubeadmNodes;
-  for (const node of others) await joinControlPlane(node);
-  await writeAndBackUp('three');
-  const time = await quietTime();
-  await writeAndBackUp('mistake');
-  const oldRevision = await revision();
-  await sh(exportAt(time));
-  const fileOn = (node: string) => clusterPath(node, 'var/lib/before.db');
-  for (const node of others) await run(['cp', '-p', fileOn('n1'), fileOn(node)]);
-  await sh(step(3));
-  await expect(sh(restoreOf(kubeadmNodes))).rejects.toThrow(/n2 and n3 still serve/);
-  await Promise.all(others.map((node) => sh(step(3), node)));
-  await expect(sh(restoreOf(['n1']))).rejects.toThrow('left out');
-  for (const node of kubeadmNodes) await sh(restoreOf(kubeadmNodes), node);
-  for (const node of kubeadmNodes) await sh(step(5), node);
-  await expectRestored('three', oldRevision);
-  for (const node of kubeadmNodes) {
-    const server = `--server https://${addressOf(node)}:6443`;
-    await eventually(`kubectl ${server} -n shop get cm settings -o yaml | grep after-three`);
-    expect(movedAside(node)).toHaveLength(1);
+test('three members are rolled back, with a kill at each step on each', async () => {
+  for (const node of kubeadmNodes.slice(1)) {
+    await joinControlPlane(node);
+    for (const file of ['backup.key', 'bucket.env'])
+      cpSync(homePath('n1', file), homePath(node, file));
   }
+  await rollBack({ nodes: kubeadmNodes, killedOn: kubeadmNodes });
 });
+
+test('three lost disks are restored, although an empty member runs', () =>
+  loseDisks({ nodes: kubeadmNodes }));
 
 test('the pod moves when its node fails', async () => {
   // There is no load balancer, so n1 must stay up.
@@ -232,12 +254,18 @@ test('the pod moves when its node fails', async () => {
     `kubectl wait ${backupPods} --field-selector spec.nodeName!=${node} --for condition=Ready`,
   );
   await writeAndBackUp('failed-over');
+  await sh('kubectl uncordon n1');
+});
+
+test('one new machine replaces three, once the operator gives up the others', async () => {
+  await eventually('kubectl wait nodes --all --for condition=Ready');
+  expect(await moveToNewMachine(kubeadmNodes)).toContain('n2 and n3 may still have the old data');
 });
 
 test('a deleted namespace still comes back after all these restores', deleteAndRestoreNamespace);
 
 test('every block for kubeadm was followed', () => {
   expect(locations.filter((location) => !followed.has(location))).toEqual([
-    'docs/restore/kubeadm-and-k3s.md: k3s and RKE2',
+    'docs/runbooks/etcd-lost-its-data.md: k3s and RKE2',
   ]);
 });

@@ -1,5 +1,6 @@
 /** Root's shell on the machines of the cluster `kubeadm`. */
 import { writeFileSync } from 'node:fs';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { mockEndpoints } from '../../support/isolation.ts';
 import { closedUrl } from '../../support/pods/images.ts';
 import { clusterPath } from '../../support/pods/layout.ts';
@@ -32,9 +33,10 @@ export function eventually(lines: string): Promise<string> {
   });
 }
 
-/** Returns lines that run a command in a terminal, and type `word` when it asks. */
-export function confirming(command: string, word: string): string {
+/** Returns lines that run a command in a terminal, and type `word`, or else the one that it asks for. */
+export function confirming(command: string, word?: string): string {
+  const asked = String.raw`echo "$(sed -n 's/.*Enter "\([^"]*\)" to confirm.*/\1/p' screen)"`;
   return `: > screen
-    { timeout 300 sh -c 'until grep -qE "to confirm|^Script done" screen; do sleep 1; done'
-      echo ${word}; } | script -qefc '${command}' screen`;
+    { timeout 900 sh -c 'until grep -qE "to confirm|^Script done" screen; do sleep 0.3; done'
+      ${word === undefined ? asked : `echo ${word}`}; } | script -qefc ${shellQuote(command)} screen`;
 }

@@ -73,6 +73,30 @@ export class CheckedWriter {
     );
   }
 
+  /**
+   * Throws unless etcd has exactly the writes up to the `restored` revision, and those that the new
+   * cluster has acknowledged since it started at `bumped`. Returns the number of discarded writes.
+   */
+  async assertRestored({ restored, bumped }: Record<'restored' | 'bumped', number>) {
+    const writes = [...this.#acknowledged].map(([key, text]) => ({ key, revision: Number(text) }));
+    // An empty etcd starts again at a low revision.
+    const end = writes.findIndex(
+      ({ revision }, at) => revision > restored || revision < (writes[at - 1]?.revision ?? 0),
+    );
+    if (end <= 0) throw new Error(`The writes do not span the restored revision ${restored}.`);
+    const discarded = writes.slice(end).filter(({ revision }) => revision <= bumped);
+    for (const { key } of discarded) this.#acknowledged.delete(key);
+    await this.assertNothingLost();
+    // A write that timed out may have been applied too.
+    const surplus = [...(await this.#readRevisions())].filter(
+      ([key, revision]) =>
+        discarded.some((write) => write.key === key) ||
+        (Number(revision) > restored && Number(revision) <= bumped),
+    );
+    if (surplus.length === 0) return discarded.length;
+    throw new Error(`${surplus.length} discarded writes are stored, such as ${surplus[0]}.`);
+  }
+
   async stop(): Promise<void> {
     this.#isRunning = false;
     await this.#loop;

@@ -26,7 +26,7 @@ export async function reinstall(node: string): Promise<void> {
     for task in $(ctr -n k8s.io tasks list -q); do ctr -n k8s.io tasks kill -s 9 $task || :; done
     kubeadm reset phase cleanup-node
     rm -rf /etc/kubernetes/* /var/lib/{etcd,e2d}* ~/{*,.cache}
-    mkdir /etc/kubernetes/manifests`,
+    mkdir -p /etc/kubernetes/manifests /run/systemd/system`,
   );
   copyFileSync(await buildSingleBinary(), join(nodeRoot(node), 'usr/local/bin/e2d'));
 }

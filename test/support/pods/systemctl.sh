@@ -14,5 +14,6 @@ case $* in
   'stop kubelet') stop ;;
   'start kubelet') touch /run/kubelet.active ;;
   'restart kubelet') stop && touch /run/kubelet.active ;;
+  'show '* | 'list-units '*) ;;
   *) echo "Unit ${2:-} could not be found." && exit 4 ;;
 esac
