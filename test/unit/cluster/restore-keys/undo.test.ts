@@ -349,14 +349,15 @@ test('S39: heartbeats separate the late writes of Kubernetes, and a delay alone 
   const [one, other] = [update('leases/a/one', encrypted), update('leases/a/other', encrypted)];
   const late = [
     ...[one, other, mark('namespaces/a', 1), del('secrets/a/b'), del('clusterroles/b')],
-    ...[one, one, del('secrets/apps/earlier')],
+    ...[one, one, del('secrets/apps/earlier'), del('clusterroles/c')],
     ...[update(release, encrypted), one, one, del('secrets/apps/db'), one, one, del(release)],
   ].map((event) => [at(0, 600), event] as const);
   expect(await actionsOf([[at(0), del('clusterroles/a')], ...late])).toEqual([
     'deletion 1,6',
     'deletion 4',
     'deletion 9',
-    'helm 10,13,16',
+    'deletion 10',
+    'helm 11,14,17',
   ]);
 });
 
