@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
 import type { History } from '../../../../machines/backup/graph/histories.ts';
 import { gapAfter } from '../../../../machines/backup/graph/timeline.ts';
@@ -7,6 +8,9 @@ import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import { changesSince, listLogsSince } from '../../backup/key-history/changes-since.ts';
 import { allKeys } from '../../backup/key-history/key-selection.ts';
 import type { SearchContext } from '../changes-after.ts';
+
+/** After this many revisions, progress is shown and an interruption is noticed. */
+const revisionsPerTurn = 2_048;
 
 export type MissingRevisions = Pick<Gap, 'kind' | 'from' | 'to'>;
 
@@ -29,9 +33,10 @@ export async function* timelineChanges(
   context: SearchContext,
   selection = allKeys,
 ): AsyncGenerator<TimelineChange | MissingRevisions> {
-  let start = since;
+  let [start, count] = [since, 0];
   for (const history of await historiesSince(since, context)) {
     for await (const step of changesSince(start, history, context, { selection })) {
+      if (++count % revisionsPerTurn === 0) await nextTurn();
       yield step.kind === 'change' ? { ...step, history } : step;
     }
     const gap = gapAfter(history, context.backup.contents.logs);
