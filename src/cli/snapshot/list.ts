@@ -1,5 +1,6 @@
 import { snapshotsWithoutKey } from '../../../machines/backup/key-change.ts';
 import { systemClock } from '../../base/clock/clock.ts';
+import { lastLossWarnings } from '../../cluster/backup/reports/data-loss.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
 import { listRanges } from './ranges.ts';
@@ -35,7 +36,7 @@ export async function run(invocation: Invocation): Promise<number> {
     const needed = snapshotsWithoutKey(listing, []).map(({ record }) => record.encryptionKeyId);
     for (const { keyId } of missingKeys.filter((key) => !needed.includes(key.keyId)))
       terminal.out(`Key ${keyId} is retired, so you need it only to restore its snapshots.\n`);
-    printWarnings(listing.problems, invocation);
+    printWarnings([...listing.problems, ...lastLossWarnings(listing.entries)], invocation);
     return 0;
   });
 }

@@ -16,6 +16,7 @@ import { systemClock } from '../../base/clock/clock.ts';
 import { sanitizeLines } from '../../base/errors/sanitize.ts';
 import { withAcceptedTimes } from '../../cluster/backup/listing/accepted-times.ts';
 import { restoreTargetFor } from '../../cluster/backup/listing/restorable-points.ts';
+import { lastLossWarnings } from '../../cluster/backup/reports/data-loss.ts';
 import type { Invocation } from '../command.ts';
 import { table } from '../output/table.ts';
 import { isOn } from '../own-flags.ts';
@@ -53,7 +54,7 @@ export async function listRanges(session: StoreSession, invocation: Invocation):
       from: utcSeconds(fromMs),
       to: utcSeconds(toMs),
     }));
-  printWarnings(failedTests(entries), invocation);
+  printWarnings([...failedTests(entries), ...lastLossWarnings(entries)], invocation);
   const { terminal } = invocation;
   if (isOn('json', invocation)) {
     const { place } = session.snapshots.catalogue.store.objects;

@@ -11,6 +11,7 @@ import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { BackupReader } from '../../cluster/backup/listing/backup-reader.ts';
 import { findEntry } from '../../cluster/backup/listing/find.ts';
 import { restoreTargetFor } from '../../cluster/backup/listing/restorable-points.ts';
+import { lastLossWarnings } from '../../cluster/backup/reports/data-loss.ts';
 import { reportedRestoreTest } from '../../cluster/backup/reports/restore-test-status.ts';
 import {
   verifyForeignDatabase,
@@ -24,7 +25,7 @@ import { commandFlag, isOn, usageError } from '../own-flags.ts';
 import { chosenLineage, localLineage, readBackup } from './backup-history.ts';
 import { isConfirmation, storeConfirmation } from './confirmations.ts';
 import { etcdMinorOf, locateEtcdFor } from './locate-etcd.ts';
-import { inStore, type StoreSession } from './session.ts';
+import { inStore, printWarnings, type StoreSession } from './session.ts';
 import { checkAge, renderAge } from './verify-age.ts';
 
 interface Verdict {
@@ -61,6 +62,7 @@ export async function run(invocation: Invocation): Promise<number> {
     // S34: a planted backup passes every check.
     const plain = selected.find((entry) => entry.kind === 'e2d' && !isListedAsEncrypted(entry));
     if (plain) backup.onUnencrypted?.(`${distrustOf(`Backup ${plain.id}`)}.`);
+    if (maxAgeMs === undefined) printWarnings(lastLossWarnings(entries), invocation);
     const judgeAge = async (listed: BackupReader) =>
       maxAgeMs === undefined ? null : checkAge(listed, { maxAgeMs, lineage, nowMs: Date.now() });
     // The downloads can take minutes, which must not count as the backup's age.

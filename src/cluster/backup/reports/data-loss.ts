@@ -1,8 +1,16 @@
 import { runOn } from '../../../../machines/advice/wording.ts';
-import { keysAtTime } from '../../../../machines/backup/graph/open-loss.ts';
+import { externalLineages } from '../../../../machines/backup/graph/graph.ts';
+import { keysAtTime, openLoss } from '../../../../machines/backup/graph/open-loss.ts';
+import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
 import type { DataLossReport } from '../../../../machines/status-report.ts';
 import { quotedCommand } from '../../../../machines/suggested-command.ts';
 import { say } from '../../../base/errors/say.ts';
+
+/** S40: warns if the lineage that started last is of an etcd that has lost its data. */
+export function lastLossWarnings(entries: readonly SnapshotEntry[]): readonly string[] {
+  const loss = openLoss(entries, externalLineages(entries)[0]?.name ?? '');
+  return loss ? [`${dataLossWarning(loss)}.`] : [];
+}
 
 /** S40: says what is lost, and names both ways out. */
 export function dataLossWarning(loss: DataLossReport): string {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { BackupProcess } from '../../../support/backup-process.ts';
 import { callE2d, callE2dJson } from '../../../support/call-e2d.ts';
+import { TestCluster } from '../../../support/cluster.ts';
 import { EtcdGateway } from '../../../support/etcd-gateway.ts';
 import {
   type EtcdProcess,
@@ -98,6 +99,8 @@ test('S40: a wiped etcd is reported everywhere, also after a second loss, until 
   expect([status.exit, unwrapped(status.out)]).toEqual([1, expect.stringMatching(advice)]);
   const age = await snapshot('verify', '--max-age', '1h');
   expect([age.exit, unwrapped(age.out)]).toEqual([1, expect.stringMatching(advice)]);
+  for (const args of [['list'], ['list', '--ranges'], ['verify']])
+    expect(unwrapped((await snapshot(...args)).err), args.join(' ')).toMatch(advice);
   const route = await fetch(`http://${http}/backupz`);
   expect([route.status, await route.text()]).toEqual([503, expect.stringMatching(advice)]);
   const metrics = await (await fetch(`http://${http}/metrics`)).text();
@@ -109,6 +112,15 @@ test('S40: a wiped etcd is reported everywhere, also after a second loss, until 
       expect.stringMatching(/The lost one had 60 keys at .* The new one had 0 keys at /),
     ]);
   }
+  const copy = new TestCluster({ size: 1, flags: ['--restore-from', shelf.access[1] ?? ''] });
+  onTestFinished(() => copy.destroy());
+  copy.node(0).start();
+  const { sentence } = await backup.until('--restore-from asks', async () => {
+    const { needsOperator, waitingFor } = await copy.node(0).report();
+    return needsOperator && waitingFor;
+  });
+  expect(sentence).toMatch(/The lost one had 60 keys at .* The new one had 0 keys at /);
+  await copy.destroy();
   await backup.until('the heartbeat stops', async () => backup.log.includes('Not calling'));
   expect(receiver.requests).toHaveLength(heartbeats);
 
