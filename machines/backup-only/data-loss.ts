@@ -15,8 +15,8 @@ export interface KeyComparison {
   readonly known: number;
   /** Those of them that it has also had with the same value. */
   readonly identical: number;
-  /** etcd has a key from before the end of the backup that the backup did not have then. */
-  readonly isContradicted: boolean;
+  /** How etcd's keys from before the end of the backup differ from those that it had then. */
+  readonly difference: 'none' | 'one value' | 'more';
 }
 
 export interface EarlierBackup {
@@ -30,8 +30,11 @@ export interface LossEvidence {
   readonly last: EarlierBackup;
   /** The clusters that were lost before it and that no operator has given up, oldest first. */
   readonly lost: readonly EarlierBackup[];
-  /** The cluster ID, the position or a digest shows that etcd does not continue `last`. */
-  readonly isBroken: boolean;
+  /** The cluster ID or the position shows that etcd does not continue `last`. */
+  readonly hasOtherPosition: boolean;
+  readonly hasOtherDigest: boolean;
+  /** S38: the members' answers do not show a simple revert. */
+  readonly mayBeDamaged: boolean;
   readonly position: LogPosition;
   /** The revision to which a restore has raised etcd's, or 0. */
   readonly bumpedTo: number;
@@ -42,7 +45,7 @@ const maxLostClusters = 4;
 
 /** Returns the clusters whose data etcd lacks, oldest first. */
 export function lostClusters(evidence: LossEvidence): readonly LostCluster[] {
-  const { last, lost, isBroken, position, bumpedTo } = evidence;
+  const { last, lost, hasOtherPosition, position, bumpedTo } = evidence;
   const all = [...lost, last];
   const before = (backup: EarlierBackup) =>
     all.slice(0, all.indexOf(backup)).map(({ cluster }) => cluster);
@@ -53,7 +56,7 @@ export function lostClusters(evidence: LossEvidence): readonly LostCluster[] {
     .filter((backup) => hasDataOf(backup, { isRestored, wasLost: backup !== last }))
     .sort((a, b) => likenessOf(b) - likenessOf(a) || all.indexOf(b) - all.indexOf(a));
   if (source !== undefined) return before(source);
-  if (!isBroken && !last.keys?.isContradicted) return before(last);
+  if (!hasOtherPosition && !hasOtherKeys(evidence)) return before(last);
   // An export can be so old that the backup knows none of its keys.
   const isBumped = all.every(({ cluster }) => restoredRevision > cluster.revision);
   if (isBumped) return last.keys?.current === 0 ? before(last) : [];
@@ -61,6 +64,12 @@ export function lostClusters(evidence: LossEvidence): readonly LostCluster[] {
   if (stored === 0 || (stored === null && isRestored)) return before(last);
   const clusters = all.map(({ cluster }) => cluster);
   return clusters.filter((_, at) => at === 0 || at > clusters.length - maxLostClusters);
+}
+
+/** One damaged value may be all that a small cluster has, and is left to S38. */
+export function hasOtherKeys({ last, hasOtherDigest, mayBeDamaged }: LossEvidence): boolean {
+  const { difference = 'none' } = last.keys ?? {};
+  return difference === 'one value' ? !mayBeDamaged : difference === 'more' || hasOtherDigest;
 }
 
 function hasDataOf(

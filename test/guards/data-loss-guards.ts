@@ -23,7 +23,7 @@ export const dataLossGuards: readonly Guard[] = [
     guard: 'the keys show a new installation whose ID and position look like a gap',
     prevents: 'A reinstalled cluster that has passed the old revision displaces the backup.',
     file: 'src/cluster/backup-only/data-loss/key-sample.ts',
-    find: '[...current].some(contradicts)',
+    find: 'hasOtherKey || otherValues > 1',
     without: 'false',
     caughtBy: inKeys('a new installation that is past the old revision'),
     alsoCaughtBy: inSimulation('an etcd that is reinstalled'),

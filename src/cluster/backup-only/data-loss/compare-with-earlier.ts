@@ -13,7 +13,11 @@ import {
   takenAtMs,
 } from '../../../../machines/backup/snapshot-order.ts';
 import type { LostCluster, Succession } from '../../../../machines/backup/snapshot-record.ts';
-import { type EarlierBackup, lostClusters } from '../../../../machines/backup-only/data-loss.ts';
+import {
+  type EarlierBackup,
+  hasOtherKeys,
+  lostClusters,
+} from '../../../../machines/backup-only/data-loss.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import { refusalToError } from '../../backup/change-log/follow-plan.ts';
 import { contradicts, readLineage } from '../../backup/digests/compare-history.ts';
@@ -76,7 +80,7 @@ export async function compareWithEarlier(
 
 async function compareWith(
   earlier: ExternalLineage,
-  { entry, keys }: FirstSnapshot,
+  { entry, keys, mayBeDamaged }: FirstSnapshot,
   context: Context,
 ): Promise<Comparison> {
   const { snapshots: store, backup, signal } = context;
@@ -88,9 +92,9 @@ async function compareWith(
     ...replacedBy(entry, earlier, last),
     ...(lost.length > 0 && { dataLoss: { keys: keys?.keyCount ?? null, lost } }),
   });
-  const isRestored = showsRestore(earlier.newest, record, { lastRevision: last.revision });
+  const hasOtherPosition = showsRestore(earlier.newest, record, { lastRevision: last.revision });
   // Every history continues that of an empty cluster, so a known loss needs the keys.
-  if (open.length === 0 && !isRestored && keys && end && continues(keys, end))
+  if (open.length === 0 && !hasOtherPosition && keys && end && continues(keys, end))
     return {
       succession: withLost([]),
       isOtherCluster: false,
@@ -101,16 +105,18 @@ async function compareWith(
   const compared: EarlierBackup[] = [];
   for (const cluster of open) compared.push(await compareKeys(cluster, current, context));
   const ofLast = await compareKeys(last, current, context);
-  const hasOtherKeys = ofLast.keys?.isContradicted || (keys && end && contradicts(keys, end));
-  const lost = lostClusters({
+  const evidence = {
     last: ofLast,
     lost: compared,
-    isBroken: isRestored || hasOtherKeys === true,
+    hasOtherPosition,
+    hasOtherDigest: keys !== null && end !== null && contradicts(keys, end),
+    mayBeDamaged,
     position: record,
     bumpedTo: current?.bumpedTo ?? 0,
-  });
+  };
+  const lost = lostClusters(evidence);
   return {
-    succession: { ...withLost(lost), ...(hasOtherKeys && { followsRestore: true }) },
+    succession: { ...withLost(lost), ...(hasOtherKeys(evidence) && { followsRestore: true }) },
     isOtherCluster: lost.at(-1)?.lineage !== open.at(-1)?.lineage,
     data: lost.includes(ofLast.cluster) ? 'lost' : ofLast.keys?.stored === 0 ? 'empty' : 'kept',
   };

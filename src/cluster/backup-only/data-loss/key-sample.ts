@@ -134,18 +134,20 @@ export class StoredKeys {
   compare(end: number): KeyComparison {
     const { values: stored, step } = this.#sample;
     const { values: current } = this.#current.sample;
-    const contradicts = ([name, own]: [number, Version]) => {
+    let [hasOtherKey, otherValues] = [false, 0];
+    for (const [name, own] of current) {
       const latest = this.#latest.get(name);
-      if (own.revision <= end) return latest?.mark !== own.mark;
-      return own.createRevision <= end && latest?.createRevision !== own.createRevision;
-    };
+      hasOtherKey ||= own.createRevision <= end && latest?.createRevision !== own.createRevision;
+      if (own.revision <= end && latest?.mark !== own.mark) otherValues += 1;
+    }
+    const ofValues = otherValues === 1 ? 'one value' : 'none';
     return {
       stored: stored.size === 0 && step > 1 ? null : stored.size,
       surviving: [...stored.values()].filter((one) => one.hasLastValue || one.hasOverwrite).length,
       current: current.size,
       known: this.#known.size,
       identical: this.#identical.size,
-      isContradicted: [...current].some(contradicts),
+      difference: hasOtherKey || otherValues > 1 ? 'more' : ofValues,
     };
   }
 }

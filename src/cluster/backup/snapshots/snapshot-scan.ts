@@ -20,6 +20,8 @@ export interface FirstSnapshot {
   readonly entry: E2dEntry;
   /** Null if they could not be read. */
   readonly keys: KeyDigests | null;
+  /** S38: it contradicts the backup, and is not simply a revert. */
+  readonly mayBeDamaged: boolean;
 }
 
 export interface SuccessionVerdict {
@@ -87,7 +89,10 @@ export class SnapshotScan {
     const judged = await this.#judge(keys, record);
     const { id, takenAt, stored } = record;
     const listed = { id, takenAt, storedBytes: stored.sizeBytes, record, proof: null };
-    const verdict = await compareWithEarlier?.({ entry: { ...listed, kind: 'e2d' }, keys }, signal);
+    const verdict = await compareWithEarlier?.(
+      { entry: { ...listed, kind: 'e2d' }, keys, mayBeDamaged: judged !== undefined },
+      signal,
+    );
     // S40 comes before S38: another cluster differs from the backup without any damage.
     const contradiction = verdict?.isOtherCluster ? undefined : judged;
     if (this.#failure !== null) onScanFailed?.(this.#failure.problem);

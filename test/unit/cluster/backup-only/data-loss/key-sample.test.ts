@@ -30,11 +30,12 @@ interface Now {
   readonly restoredAt?: number;
   readonly bumpedTo?: number;
   readonly isBroken?: boolean;
+  readonly mayBeDamaged?: boolean;
 }
 
 /** Returns the indexes of the lost backups. All but the last were already known to be lost. */
 function lostOf(backups: readonly (Writes | null)[], writes: Writes, now: Now = {}): number[] {
-  const { restoredAt = 0, bumpedTo = 0, isBroken = true } = now;
+  const { restoredAt = 0, bumpedTo = 0, isBroken = true, mayBeDamaged = false } = now;
   const current = new CurrentKeys();
   for (const [revision, event] of eventsOf(writes)) current.add(revision, event);
   if (bumpedTo > 0) current.add(bumpedTo, { kind: 'delete', key: Buffer.alloc(0) });
@@ -50,7 +51,12 @@ function lostOf(backups: readonly (Writes | null)[], writes: Writes, now: Now = 
   const position = { revision, raftTerm: 2, raftIndex: revision + 3 - restoredAt };
   const last = earlier.at(-1) ?? expect.unreachable();
   const evidence = { last, lost: earlier.slice(0, -1), position, bumpedTo: current.bumpedTo };
-  return lostClusters({ ...evidence, isBroken }).map(({ lineage }) => Number(lineage));
+  return lostClusters({
+    ...evidence,
+    hasOtherPosition: isBroken,
+    hasOtherDigest: false,
+    mayBeDamaged,
+  }).map(({ lineage }) => Number(lineage));
 }
 
 const data = puts(60, 'a');
@@ -64,6 +70,13 @@ const rotated = [
 
 test.each<[string, Writes | null, Writes, Now?]>([
   ['an empty etcd', data, []],
+  ['another value of the only key', puts(1, 'a'), puts(1, 'b'), { isBroken: false }],
+  [
+    'other values that most members have',
+    data,
+    puts(60, 'b'),
+    { isBroken: false, mayBeDamaged: true },
+  ],
   ['an installer that writes a few keys identically', data, installer],
   ['an installer that writes every key with its first value', rewritten, data],
   ['a new installation that is past the old revision', data, puts(90, 'new'), { isBroken: false }],
@@ -78,6 +91,7 @@ test.each<[string, Writes | null, Writes, Now?]>([
 test.each<[string, Writes | null, Writes, Now?]>([
   ['a gap in which every key was rewritten', data, rewritten, { isBroken: false }],
   ['a gap whose backup is unreadable', null, data, { isBroken: false }],
+  ['damage to the only value', puts(1, 'a'), puts(1, 'b'), { isBroken: false, mayBeDamaged: true }],
   ['the end of a cluster without keys', [], []],
   ['the end of a cluster whose keys all had a lease', puts(60, 'lease'), []],
   ['a revert that leaves a tenth of the keys', data, data.slice(0, 6)],
