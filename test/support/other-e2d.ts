@@ -26,7 +26,7 @@ export const firstChartReleaseCommit = 'd58f1403';
 export const lastReplayingCommit = 'def9c09b5';
 
 /** The release that a rollback returns to. */
-export const latestReleaseCommit = 'def9c09b5';
+export const latestReleaseCommit = 'f56dfbdd4';
 
 export function hasCommit(commit: string): boolean {
   return spawnSync('git', ['cat-file', '-e', commit], { cwd: project }).status === 0;

@@ -8,6 +8,7 @@ import {
   fixturePath,
   readFixture,
   releases,
+  releasesAfterFirst,
   releasesSince030,
   releasesSince050,
   unpack,
@@ -187,25 +188,16 @@ describe.each(releases)('the backup store of %s', (release) => {
   });
 });
 
-test.each(['def9c09b5', 'b13c2c379', 'd58f1403', '1e7bd644', '3c31f5e0'])(
-  'the control files of %s keep their content',
-  async (release) => {
-    const machine = machineForTest(release);
-    const { control } = readFixture(release, 'contents.json');
-    for (const [command, output] of Object.entries(control)) {
-      const store = join(machine.directory, 'store');
-      const { out, err } = await callE2dIn(
-        machine.directory,
-        'ctl',
-        '-backup-store',
-        store,
-        command,
-      );
-      expect(out, err).toBe(`Backup Store: ${store}\n${output}`);
-    }
-    expect(Object.keys(control)).toEqual(['get', 'list-commands', 'list-backups']);
-  },
-);
+test.each(releasesAfterFirst)('the control files of %s keep their content', async (release) => {
+  const machine = machineForTest(release);
+  const { control } = readFixture(release, 'contents.json');
+  for (const [command, output] of Object.entries(control)) {
+    const store = join(machine.directory, 'store');
+    const { out, err } = await callE2dIn(machine.directory, 'ctl', '-backup-store', store, command);
+    expect(out, err).toBe(`Backup Store: ${store}\n${output}`);
+  }
+  expect(Object.keys(control)).toEqual(['get', 'list-commands', 'list-backups']);
+});
 
 describe.each(releases)('the node of %s', (release) => {
   const { node: recorded } = readFixture(release, 'contents.json');

@@ -11,6 +11,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { readFixture, unpack } from './releases.ts';
 
 describe.each([
+  { release: 'f56dfbdd4', merged: ['1 true', '2 true'], firstStop: ['claim'] },
   { release: 'def9c09b5', merged: ['1 true', '2 true'], firstStop: ['claim'] },
   { release: 'b13c2c379', merged: ['1 true', '2 true'], firstStop: ['claim'] },
   { release: 'd58f1403', merged: ['1 true', '2 true'], firstStop: ['claim', 'record'] },

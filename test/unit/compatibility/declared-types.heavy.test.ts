@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { DeclaredTypes } from './declared-types.ts';
-import { fixturePath, readFixture, releases } from './releases.ts';
+import { fixturePath, readFixture, releases, releasesAfterFirst } from './releases.ts';
 
 const application = fixturePath('3c31f5e0', 'shop.mjs');
 let fields: Record<string, string>;
@@ -34,7 +34,7 @@ test.each(releases)('the reports keep the JSON fields and values of %s', (releas
   expect(broken).toEqual([]);
 });
 
-test.each(['def9c09b5', 'b13c2c379', 'd58f1403', '1e7bd644', '3c31f5e0'])(
+test.each(releasesAfterFirst)(
   'e2db keeps the exports, members and error codes of %s',
   (release) => {
     const released: string[] = readFixture(release, 'types.json').e2dbExports;

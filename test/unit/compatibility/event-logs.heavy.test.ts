@@ -6,7 +6,14 @@ import { openLogs } from '../../../src/node/event-log/open-logs.ts';
 import { readLog, readText } from '../../../src/tools/inspect-page/page/read-log.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { fixturePath, readFixture, releases, releasesSince030, unpack } from './releases.ts';
+import {
+  fixturePath,
+  readFixture,
+  releases,
+  releasesSince020,
+  releasesSince030,
+  unpack,
+} from './releases.ts';
 
 const root = temporaryDirectory('compatibility');
 
@@ -36,9 +43,7 @@ async function comparedEntries(path: string): Promise<number[]> {
   return JSON.parse(out).runs.map(({ entries }: { entries: number }) => entries);
 }
 
-const withFormat2 = ['def9c09b5', 'b13c2c379', 'd58f1403', '1e7bd644'];
-
-test.each(withFormat2)('the event logs of %s are compared to the end', async (release) => {
+test.each(releasesSince020)('the event logs of %s are compared to the end', async (release) => {
   const { eventLogs } = readFixture(release, 'contents.json');
   expect(await comparedEntries(unpackLogs(release))).toEqual(
     eventLogs.map(({ events }: { events: string[] }) => events.length),
@@ -55,7 +60,7 @@ test.each(releasesSince030)(
   },
 );
 
-test.each(withFormat2)(
+test.each(releasesSince020)(
   'the bundle of %s opens whole, and is compared to the end',
   async (release) => {
     const path = fixturePath(release, 'bundle.gz');

@@ -5,6 +5,31 @@ import { fixturePath, fixturesDirectory, releases } from './releases.ts';
 
 /** Never update these sums. If a compatibility test fails, change e2d and not the fixture. */
 const sha256 = {
+  f56dfbdd4: {
+    'backup-chart-values.json': 'd4589de989b5f22f4642c161ae7cd6c5b688d994f080ae44009556e09fd407a5',
+    'backup-chart.tar.gz': '3ab43f2dc9abe8b6d6afa1af9976cf3bc3927421d02f3e4c984971f645d6c50e',
+    'backup-only.json': '52ccc0c17cfb6281dea79da03d724ec6078bc2ebe15a66519d6f4abad56aa319',
+    'backup-only.tar.gz': 'cf9476b31612e352428dea9a41374227758397bf5057ac9e14aea633683d7897',
+    'bundle.gz': '0a4ba4be6e283c605dc0d79ba21a76b3bb284df959f4fa2b1ca42e6edb3400a9',
+    'chart-values.json': '909edc74a23534cce195b2256a972c3b07c6ce9943ade7d5f84ca79867a2cc7a',
+    'chart.tar.gz': 'ee1199323445766e05c44e02a277cd195b92bb65a62f66b2db358a96be6e7d1a',
+    'commands.json': '70cd9560011bdc4fd070778eb407143d3445bb0ad569e6dfd17b9bac8c9b9aca',
+    'contents.json': '21030fdb561b292cd70415d5d05a0bea237c62a45f355a25f28e49cce9348670',
+    'e2d.yaml': '528060d6d9a59b5725cf2ce1f5658ceb2b5d86c5018133d90610bb9c49c5cd96',
+    'names.json': 'c4f4169e5224704ca9c83f27301534e80dead183def0874d2bfbf7c8af1a3130',
+    'node.tar.gz': 'f8f18ce6ae1e4d245cf04de3e413fb6b68e6142da1a81a50eaf029cc6d3edbc0',
+    'records.json': 'd6c5d65aef60129ab8314dff28bb6d6d1fa354498cf1d40452232b774a0e01f8',
+    'records.tar.gz': '912b8f621e093c4aa53e1670a533e39696b19f1b0072637eee4d44a28ae3a3cf',
+    'recovery.json': '3f2ac7a2ab39787686e2bfbd126438ef1af6e6edd4e5c9120e84c35743f9a3fa',
+    'recovery.tar.gz': 'bcd3fd381cf22eb6d8ead0fa9feccff3239c09fd020c8222d4da5ee5552681ee',
+    'responses.json': '41dc90442011d3f116417a005b438b02c5544a5a964c637434ff5b8823e14180',
+    'shared-store.json': '1ae38d17d1fd93c53254ca103ceb60a619df8c21bffad1993fd8ad0a3648dac7',
+    'shared-store.tar.gz': '492529d3a03c633f9f115b16d7c9e8d066f365df6795036f0d5c6172f28a992b',
+    'store.tar.gz': 'cff9ee00e53872b2ddabe79b1473a9c6fafc47de9ad5bac822233cf22018f0eb',
+    'types.json': '0057de2e46c6482d9a23bf5dfe2855e79f58809d0e8552cf7bee7feffe6b4663',
+    'verification.json': '60d2a32e70d8c75c10c49bea443a2fc4194d7b21551c885aceb0be4a8f44834d',
+    'verification.tar.gz': 'e04095218352fc3f358384fd860768fd7f92323fc752053bea92814666ad7306',
+  },
   def9c09b5: {
     'backup-chart-values.json': 'd4589de989b5f22f4642c161ae7cd6c5b688d994f080ae44009556e09fd407a5',
     'backup-chart.tar.gz': 'e122e0e0335e38a7b627bd03032dd99b906b9aa5aff6e1802f1e1e908eb1af8a',

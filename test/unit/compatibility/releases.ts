@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 
 /** The released commits, newest first. */
 export const releases = [
+  'f56dfbdd4',
   'def9c09b5',
   'b13c2c379',
   'd58f1403',
@@ -11,6 +12,12 @@ export const releases = [
   '3c31f5e0',
   'e8a18a6',
 ] as const;
+
+/** These have continuous backup, control files and e2db. */
+export const releasesAfterFirst = releases.slice(0, releases.indexOf('e8a18a6'));
+
+/** These have bundles, merged segments and event logs of format 2. */
+export const releasesSince020 = releases.slice(0, releases.indexOf('3c31f5e0'));
 
 /** These have `e2d backup` and the Helm chart. */
 export const releasesSince030 = releases.slice(0, releases.indexOf('1e7bd644'));
@@ -20,6 +27,9 @@ export const releasesSince040 = releases.slice(0, releases.indexOf('d58f1403'));
 
 /** These have digests, verification records, recovery claims and the chart for `e2d backup`. */
 export const releasesSince050 = releases.slice(0, releases.indexOf('b13c2c379'));
+
+/** These have snapshots of format 2, and records of verdicts, forks, keys, rollbacks and members. */
+export const releasesSince060 = releases.slice(0, releases.indexOf('def9c09b5'));
 
 export const fixturesDirectory = resolve(import.meta.dirname, '../../fixtures/releases');
 
@@ -39,7 +49,8 @@ type Archive =
   | 'backup-chart'
   | 'shared-store'
   | 'verification'
-  | 'recovery';
+  | 'recovery'
+  | 'records';
 
 /** Unpacks `NAME.tar.gz` into the directory, so that a test never changes the fixture itself. */
 export function unpack(

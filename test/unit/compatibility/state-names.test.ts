@@ -14,7 +14,7 @@ const released = readFileSync(new URL('released-state-names.txt', import.meta.ur
   .split('\n');
 
 test('every state name of a release is still explained', () => {
-  expect(released).toHaveLength(277);
+  expect(released).toHaveLength(281);
   const topics = topicsOf(ownCharts());
   for (const name of released) {
     for (const word of [name, `node.${name}`]) {

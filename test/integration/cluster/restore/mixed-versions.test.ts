@@ -86,24 +86,25 @@ function mark(node: TestNode): Promise<number> {
   });
 }
 
-/** Makes the node the only writer of the backup, and returns a revision that it has stored. */
-async function backUpOn(node: TestNode, cluster: TestCluster): Promise<number> {
+async function transferLeadership(node: TestNode, cluster: TestCluster): Promise<void> {
+  const local = ['--data-dir', node.dataDir, '--host', node.host, '--client-addr', node.endpoint];
+  const command = [...testedE2d, 'switchover', '--to', `${node.name}`, ...local];
+  await waitUntil(
+    async () => {
+      if ((await cluster.leader()) === node) return true;
+      const { code, stderr } = await runProgram(command, cluster.directory);
+      expect(code, stderr).toBe(0);
+      return false;
+    },
+    { what: `${node.name} leads`, withinMs: deadlineMs, explain: () => cluster.explain() },
+  );
+}
+
+/** Waits until the node is the only writer of the backup, and returns a revision that it stored. */
+async function backedUpRevision(node: TestNode, cluster: TestCluster): Promise<number> {
   const until = (what: string, probe: () => Promise<boolean>) =>
     waitUntil(probe, { what, withinMs: deadlineMs, explain: () => cluster.explain() });
   await until(`only ${node.name} writes the change log`, async () => {
-    if ((await cluster.leader()) !== node) {
-      const local = [
-        '--data-dir',
-        node.dataDir,
-        '--host',
-        node.host,
-        '--client-addr',
-        node.endpoint,
-      ];
-      const command = [...testedE2d, 'switchover', '--to', `${node.name}`, ...local];
-      const { code, stderr } = await runProgram(command, cluster.directory);
-      expect(code, stderr).toBe(0);
-    }
     const reports = await Promise.all(cluster.nodes.map((one) => one.report()));
     const writers = reports.filter(({ snapshots }) => snapshots?.changes !== undefined);
     return writers.length === 1 && writers[0]?.node.name === node.name;
@@ -137,15 +138,26 @@ describe.skipIf(!hasCommit(latestReleaseCommit))('an upgrade from the latest rel
     const [old, upgraded] = [await cluster.leader(), await cluster.follower()];
     const client = cluster.writer(cluster.nodes, 100);
     await client.hasWritten(5);
-    const first = await backUpOn(old, cluster);
+    const backUpOn = async (node: TestNode) => {
+      await transferLeadership(node, cluster);
+      // The writer keeps its role after a change of leader, so it has to restart.
+      const writer = await cluster.backupWriter();
+      if (writer !== node) {
+        await writer.killE2d();
+        start(writer, writer.program);
+        await writer.isSettled();
+      }
+      return backedUpRevision(node, cluster);
+    };
+    const first = await backUpOn(old);
 
     await upgraded.killE2d();
     start(upgraded, testedE2d);
     await upgraded.isSettled();
     const revisions = [first];
-    for (const node of [upgraded, old, upgraded]) revisions.push(await backUpOn(node, cluster));
+    for (const node of [upgraded, old, upgraded]) revisions.push(await backUpOn(node));
     await client.stop();
-    const last = await backUpOn(upgraded, cluster);
+    const last = await backUpOn(upgraded);
     await client.assertAllAcknowledged(old.gateway);
     const written = await old.gateway.list(prefix);
     const { lineage } = await identityOf(old);
@@ -184,8 +196,7 @@ describe.skipIf(!hasCommit(latestReleaseCommit))('an upgrade from the latest rel
     const backUpWith = async (program: Program, continuesFrom?: number) => {
       await client.hasWritten(5);
       const flags = ['--etcd-endpoints', `http://${node.endpoint}`, ...store.flags, ...writerFlags];
-      // The release cannot read compressed, encrypted snapshots.
-      const backup = new BackupProcess([...flags, '--snapshot-compression=false'], {}, program);
+      const backup = new BackupProcess(flags, {}, program);
       onTestFinished(() => backup.destroy());
       await backup.hasStored(await mark(node));
       // A first snapshot may be newer than the previous write, but not than this one.
