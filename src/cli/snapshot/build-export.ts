@@ -50,6 +50,8 @@ export interface BuildRequest extends Omit<FetchPlanRequest, 'binaries' | 'workD
   readonly onDefragment: (doneBytes: number, totalBytes: number) => void;
   /** Chooses the revision of the file, in place of `--bump-revision`. */
   readonly bump?: (point: ExportedPoint, stored: StoredRevisions) => RevisionBump;
+  /** Leaves the old member list out of a rebuilt file. */
+  readonly clearsMembers?: boolean;
 }
 
 export interface BuiltFile
@@ -139,7 +141,16 @@ async function prepare(
   const binaries = () => etcdFor(entry, context);
   const digest = verifiedRevision === point.revision ? verifiedDigest : undefined;
   const bumpTo = bump?.revision;
-  const preparing = prepareExport({ file, workDir, binaries, bumpTo, digest, onProgress, signal });
+  const preparing = prepareExport({
+    clearsMembers: context.clearsMembers,
+    file,
+    workDir,
+    binaries,
+    bumpTo,
+    digest,
+    onProgress,
+    signal,
+  });
   await traced('defragmentation', preparing);
   return bump;
 }

@@ -77,6 +77,8 @@ export async function exportPoint(
     };
     const { sizeBytes, verifiedRevision } = await buildExport(plan, {
       ...{ to, signal, snapshots, backup, invocation, bump },
+      // The backups of other tools have their members only in the database.
+      clearsMembers: isE2dEntry(entry),
       onProgress: (doneBytes) =>
         progress.show({ what: 'Fetching', doneBytes, totalBytes: entry.storedBytes }),
       onReplay: progress.showReplay,

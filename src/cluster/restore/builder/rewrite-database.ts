@@ -26,6 +26,8 @@ export interface Rewrite {
   /** S5: raises the revision to this one and marks it compacted, as `etcdutl` would. */
   readonly bumpTo?: number | undefined;
   readonly keepsAlarms?: boolean | undefined;
+  /** The tool of etcd 3.4 would keep the old members next to those of the restored cluster. */
+  readonly clearsMembers?: boolean | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -46,7 +48,8 @@ export async function rewriteDatabase(request: Rewrite): Promise<number> {
   await BoltSource.read(file, signal, (source) =>
     BoltWriter.write(result, source.pageSize, async (writer) => {
       const write = async (name: string, bucket: Buffer) => {
-        const isCleared = name === 'alarm' && !request.keepsAlarms;
+        const isCleared =
+          name === 'alarm' ? !request.keepsAlarms : name === 'members' && request.clearsMembers;
         if (name !== 'key' && !isCleared) return source.copy(bucket, writer, puts.get(name));
         const tree = new TreeWriter(writer);
         if (name === 'key')

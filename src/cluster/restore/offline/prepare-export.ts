@@ -24,6 +24,7 @@ export interface ExportRequest {
   /** S5: the revision to raise the database to. */
   readonly bumpTo: number | undefined;
   readonly keepsAlarms?: boolean;
+  readonly clearsMembers?: boolean | undefined;
   /** The digest of the file's last revision, if the caller has just computed it. */
   readonly digest?: string | undefined;
   /** Called after each pass over the data, with the share of the work that is done. */

@@ -233,6 +233,7 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
     const command = /then run: (.*)/.exec(refusal)?.[1] ?? 'false';
     // Without a running cluster, it is unclear whether the data lists the current members.
     const flag = /machine's data, add (.*)\./.exec(await machine.fails(command))?.[1];
+    expect(flag).toBe(`--initial-cluster n4=${urlOf('n4', 2380)}`);
     const output = await machine.run(`${command} ${flag}`);
     expect(output).toContain('Start etcd as before');
     await machine.run(etcd);
