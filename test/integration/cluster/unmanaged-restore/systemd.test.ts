@@ -270,6 +270,15 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
     await machine.run('until pgrep -x kube-apiserver; do sleep 0.2; done');
   });
 
+  test('refuses a member that e2d runs', async () => {
+    await machine.run(`systemd-run --unit node --setenv PATH=$PATH e2d run --host 127.0.0.15 \\
+        --data-dir /var/lib/node --state-dir /var/lib/node-state
+      e2d status --wait --state-dir /var/lib/node-state`);
+    expect(await machine.fails(`${restore} latest --data-dir /var/lib/node`)).toContain(
+      'e2d runs the member in /var/lib/node',
+    );
+  });
+
   test('refuses k3s, and is named by the command without the flag', async () => {
     expect(await machine.fails(`e2d restore latest ${store}`)).toContain(
       `run: e2d restore latest ${store} --unmanaged`,
