@@ -20,6 +20,7 @@ const slowest = [
   'recovery/rebuild',
   'lifecycle/size-faults',
   'adoption/bare-etcd',
+  'unmanaged-restore/systemd',
   'kubernetes/control-plane',
   'restore/waiting',
   'recovery/refusals',

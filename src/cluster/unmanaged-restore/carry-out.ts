@@ -82,7 +82,7 @@ async function stopMember(record: RestoreRecord, host: RestoreHost): Promise<voi
   await blockEtcd(member);
   await waitUntilClear(host, async () =>
     (await isEtcdRunning(member))
-      ? `Waiting for the etcd in ${member.dataDir} to exit. If it does not, stop it yourself.`
+      ? `Waiting for the etcd in ${member.dataDir} to exit. If that takes minutes, stop it yourself.`
       : null,
   );
 }

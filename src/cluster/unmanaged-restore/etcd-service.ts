@@ -28,7 +28,9 @@ export async function possibleEtcdUnits(signal: AbortSignal): Promise<readonly s
   }
   const names = [...(await unitsMentioningEtcd()), ...loaded, ...held];
   // An alias, such as Debian's etcd2.service, has the ID of its unit.
-  return [...new Set(await Promise.all(names.map((name) => propertyOf(name, 'Id', signal))))];
+  if (names.length === 0) return [];
+  const ids = await systemctl(['show', '--value', '--property', 'Id', '--', ...names], signal);
+  return [...new Set(ids.match(/\S+/g))];
 }
 
 /** Describes the member that a unit would start. Null if its settings do not show one. */
@@ -36,15 +38,18 @@ export async function memberOfUnit(
   unit: string,
   signal: AbortSignal,
 ): Promise<UnmanagedMember | null> {
-  const property = (name: string) => propertyOf(unit, name, signal);
-  const [, commandLine = ''] = /argv\[\]=(.*?) ; ignore_errors=/s.exec(
-    await property('ExecStart'),
-  ) ?? [''];
+  const names = 'ExecStart,Environment,EnvironmentFiles,WorkingDirectory,User,Group';
+  const lines = (await systemctl(['show', '--property', names, unit], signal)).split('\n');
+  const property = (name: string) =>
+    lines
+      .flatMap((line) => (line.startsWith(`${name}=`) ? line.slice(name.length + 1) : []))
+      .join('\n');
+  const commandLine = /argv\[\]=(.*?) ; ignore_errors=/.exec(property('ExecStart'))?.[1] ?? '';
   const variables = await variablesOf(property);
   const command = etcdCommandIn(commandLine, variables);
   if (command === null) return heldMember(unit);
   const [binary = '', ...args] = command;
-  const directory = (await property('WorkingDirectory')).replace(/^[!-]+/, '');
+  const directory = property('WorkingDirectory').replace(/^[!-]+/, '');
   const hostPath = (path: string) => resolve('/', directory, path);
   const environment = [...variables].map(([name, value]) => `${name}=${value}`);
   const version = await readBinaryVersion(binary, signal).catch(() => null);
@@ -52,7 +57,7 @@ export async function memberOfUnit(
   const fileText = file ? await readText(hostPath(file)).catch(() => null) : null;
   if (file && fileText === null) return heldMember(unit);
   const { flags } = givenFlags({ args, environment, fileText }, { version, contains: () => true });
-  const [user, group] = [await property('User'), await property('Group')];
+  const [user, group] = [property('User'), property('Group')];
   return memberFromFlags(flags, hostPath, {
     owner: await resolveOwner(`${user || '0'}:${group}`, signal),
     version,
@@ -61,10 +66,10 @@ export async function memberOfUnit(
   });
 }
 
-async function variablesOf(property: (name: string) => Promise<string>) {
-  const entries = (await property('Environment')).match(/"(?:\\.|[^"\\])*"|\S+/g) ?? [];
+async function variablesOf(property: (name: string) => string) {
+  const entries = property('Environment').match(/"(?:\\.|[^"\\])*"|\S+/g) ?? [];
   const assignments = entries.map(unquoted);
-  const files = (await property('EnvironmentFiles')).matchAll(/^(\/.+) \(ignore_errors=/gm);
+  const files = property('EnvironmentFiles').matchAll(/^(\/.+) \(ignore_errors=/gm);
   for (const [, path = ''] of files) {
     const text = await readText(path).catch(() => '');
     assignments.push(text.replaceAll('\\\n', ''));

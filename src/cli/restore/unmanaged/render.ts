@@ -104,7 +104,7 @@ export function renderOthers({ own, members, command }: RestoreRecord): string {
   if (others.length === 0) return '';
   return textOf([
     '',
-    `Run this command on ${namesOf(others)}, with the same backup key and credentials.`,
+    `Run this command on ${namesOf(others)}, with access to the same backup store and key.`,
     'It gives every member identical data. Leave this one running meanwhile.',
     `  ${command}`,
     '',
@@ -170,7 +170,9 @@ function wayBack({ kind, member, old }: RestoreRecord, callOff: string): string[
   if (kind === 'call-off' || old === null) return [];
   return [
     `The old data is in ${placesOf(member, old.place)}. e2d never deletes it.`,
-    ...(old.clusterId === null ? [] : [`To return to it, run on every member: ${callOff}`]),
+    ...(old.clusterId === null
+      ? []
+      : [`To return to it, call the restore off on every member: ${callOff}`]),
   ];
 }
 

@@ -73,6 +73,14 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
       });
     return { exited, printed };
   }
+
+  /** Runs a restore until it times out waiting for other members. Stopping etcd may time out too. */
+  async function untilItWaits(command: string): Promise<string> {
+    let output = '';
+    do output += `\n${await machine.fails(`${command} --wait 1s`)}`;
+    while (/has passed. Waiting for the etcd[^\n]*\n[^\n]*$/.test(output));
+    return output;
+  }
   const forOthers = /(?<=^ {2})e2d restore .*/m;
 
   beforeAll(async () => {
@@ -148,6 +156,7 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
     expect(await machine.run('systemctl show --value -p MainPID etcd-n1')).toBe(pid);
 
     // The way back, as printed.
+    await machine.run('systemctl stop backup');
     const callOff = /on every member: (.*)/.exec(output)?.[1] ?? '';
     await Promise.all(names.map((name) => machine.run(`${callOff.replace('n1', name)} --yes`)));
     await untilServing();
@@ -157,11 +166,11 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
   });
 
   test('restores over empty members, and keeps a member stopped across a reboot', async () => {
-    await machine.run(`systemctl stop backup etcd-n1 etcd-n2 etcd-n3
+    await machine.run(`systemctl kill -s KILL etcd-n1 etcd-n2 etcd-n3; systemctl stop etcd-n1 etcd-n2 etcd-n3
       rm -r /var/lib/etcd/n? /srv/wal/n2; systemctl start etcd-n1 etcd-n2 etcd-n3`);
     await machine.hasWritten(3);
     const command = `${restore} ${point.name} --name n1 --yes`;
-    const unfinished = await machine.fails(`${command} --wait 1s`);
+    const unfinished = await untilItWaits(command);
     expect(unfinished).toContain("few or none of the backup's keys");
     expect(unfinished).toContain('restore of n1 is not finished');
     await machine.reboot();
@@ -173,7 +182,7 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
     const printed = await first.printed(forOthers);
     expect(printed).toBe(forOthers.exec(unfinished)?.[0]);
     // By mistake, the second member starts a restore of its own.
-    const mistake = await machine.fails(`${command.replace('n1', 'n2')} --wait 1s`);
+    const mistake = await untilItWaits(command.replace('n1', 'n2'));
     // The settings of a stopped member come from its unit.
     await machine.run('systemctl stop etcd-n3');
     await first.printed(/Waiting for quorum. Run the command above on n2 .* and n3/);
@@ -184,6 +193,7 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
     for (const name of names)
       expect(await keysAt(name, finalRevisionIn(unfinished))).toEqual(point.keys);
 
+    await machine.stopWriter();
     await machine.run('systemctl stop etcd-n3; rm -r /var/lib/etcd/n3');
     expect(await machine.fails(`${printed} --name n3`)).toContain('has already restored n3');
   });
@@ -209,8 +219,8 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
     await machine.run(`systemd-run --unit original /usr/local/bin/etcd ${original}
       etcdctl --endpoints ${urlOf('n4')} put kept 1`);
     await untilServing(urlOf('n1'));
-    const unfinished = await machine.fails(
-      `${restore} ${point.name} --name n4 --again --yes --lineage ${point.lineage} --wait 1s`,
+    const unfinished = await untilItWaits(
+      `${restore} ${point.name} --name n4 --again --yes --lineage ${point.lineage}`,
     );
     expect(unfinished).toContain('Waiting for n1');
     await machine.run(
