@@ -1,12 +1,4 @@
-import {
-  age,
-  directory,
-  duration,
-  file,
-  integer,
-  text,
-  toggle,
-} from '../../base/config/kinds.ts';
+import { age, directory, duration, file, integer, text, toggle } from '../../base/config/kinds.ts';
 import { option } from '../../base/config/option.ts';
 import { optionOf } from '../../base/config/options.ts';
 import { etcdEndpointsFlag } from '../backup/endpoints-flag.ts';
