@@ -53,7 +53,7 @@ export class LostDataChecker implements BackupChecker {
       const isKept = offered.some((all) =>
         [...(all ?? [])].some((one) => !this.#lacksData(one, before)),
       );
-      if (plan.message.includes('S40') && !isKept)
+      if (plan.nearest.some(({ entry }) => entry.record.dataLoss) && !isKept)
         this.#report('S40', `nothing is left of lineage ${before.lineage}, whose data is lost`);
       return;
     }
