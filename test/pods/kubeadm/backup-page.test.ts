@@ -123,19 +123,17 @@ async function rollBack(where: Pick<Restore, 'nodes' | 'killedOn'>): Promise<str
 async function loseDisks(where: Pick<Restore, 'nodes' | 'killedOn'>): Promise<void> {
   const { nodes = ['n1'] } = where;
   const before = await writeBeforeLoss(nodes);
-  const { lineage } = JSON.parse(await sh(`${inPod} e2d status --json`)).cluster;
   const wipe = 'find /var/lib/etcd -mindepth 1 -delete';
   for (const lines of [wipe, killEtcd]) await Promise.all(nodes.map((node) => sh(lines, node)));
   await expect.poll(() => before.writer.lastRevision).toBeLessThan(before.backedUp);
   const verify = `${settings()}e2d snapshot verify --max-age 1h`;
   await expect.poll(() => sh(verify).catch(String)).toContain('lost its data');
-  const command = block('Restore, 2').trim();
-  await expect(sh(settings() + command)).rejects.toThrow(lineage);
-  const output = await restore({
-    ...where,
-    settings: settings(),
-    command: `${command} --lineage ${lineage}`,
-  });
+  const latest = block('Restore, 2').trim();
+  const refusal = await sh(settings() + latest).catch(String);
+  const [, point] = /The lost one had \d+ keys.*?: (\S+)\. /.exec(refusal) ?? [];
+  const command = latest.replace('latest', point ?? expect.unreachable(refusal));
+  expect(await sh(verify).catch(String)).toContain(command);
+  const output = await restore({ ...where, settings: settings(), command });
   expect(await expectRestored(output, { ...before, nodes })).toBeGreaterThan(0);
 }
 
@@ -226,7 +224,14 @@ test('a rollback continues after a kill at each step', async () => {
   expect(await backedUpAt(mistakeTime)).toContain('mistake');
 });
 
-test('a lost disk is restored, although the pod has backed up the empty etcd', () => loseDisks({}));
+test('calling the rollback off brings the old data back', async () => {
+  await sh(confirming('e2d restore --unmanaged --call-off'));
+  expect(await setting('data.value')).toBe('mistake');
+  await writeAndBackUp('called-off');
+});
+
+test('a lost disk is restored, although the pod has backed up the empty etcd', () =>
+  loseDisks({ killedOn: ['n1'] }));
 
 test('a new machine needs only the bucket and the saved files', async () => {
   await moveToNewMachine(['n1']);
