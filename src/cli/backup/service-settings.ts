@@ -33,6 +33,10 @@ export async function useBackupService(call: Call): Promise<CommandLine> {
   return { ...flags, given: [implied, ...flags.given] };
 }
 
+export function isAboutService({ flags }: Call): boolean {
+  return flags.given.some(({ text, isImplied }) => isImplied && text === backupService.stateDir);
+}
+
 /**
  * Returns the caller's variables with those of the service, which need not be running. S22: the
  * result is null if the command names another node, etcd or backup store, or if a node is here.

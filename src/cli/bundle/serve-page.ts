@@ -13,7 +13,9 @@ export async function serveReplayPage(invocation: Invocation): Promise<number> {
   const { command, flags, args, terminal } = invocation;
   refuseBadFlags(invocation);
   const refuse = (problem: string) => badConfig({ ...flags, problems: [problem] }, helpOf(command));
-  const other = flags.given.find(({ option }) => !/^(web|port|verbose)$/.test(option));
+  const other = flags.given.find(
+    ({ option, isImplied }) => !isImplied && !/^(web|port|verbose)$/.test(option),
+  );
   if (other !== undefined) throw refuse(`--web cannot be used with --${other.option}.`);
   if (args.length === 0) throw refuse('--web needs a bundle, an event log or a directory of logs.');
   const recorded = await readRecordedFiles(args);

@@ -5,6 +5,7 @@ import { resolvePaths } from '../../base/config/paths.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { hasEncryptionKey } from '../../cluster/backup/open-snapshots.ts';
 import { type PruneReport, pruneStore } from '../../cluster/backup/retention/prune.ts';
+import { isAboutService } from '../backup/service-settings.ts';
 import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { hasFlag, withOwnEtcd } from '../etcd/own-cluster.ts';
@@ -19,7 +20,8 @@ export async function run(invocation: Invocation): Promise<number> {
     const lineage = await selectedLineage(invocation, session);
     const dryRun = isOn('dry-run', invocation);
     // If the backup store comes from the local e2d, prune with the nodes' retention policy.
-    const usesNodeStore = session.values['snapshot-backup-url'] === undefined;
+    const usesNodeStore =
+      session.values['snapshot-backup-url'] === undefined || isAboutService(invocation);
     const hasRetentionFlags = invocation.flags.given.some(({ option }) =>
       option.startsWith('snapshot-keep'),
     );
@@ -64,6 +66,7 @@ async function selectedLineage(invocation: Invocation, session: Session): Promis
     if (report.cluster.lineage !== null) return report.cluster.lineage;
     throw noLineageError('e2d backup has not chosen a lineage yet.');
   }
+  if (isAboutService(invocation)) throw noLineageError('The e2d-backup service is not running.');
   return withOwnEtcd(invocation, session, async (etcd) => {
     const record = await readClusterRecord(etcd, { signal: session.signal });
     if (record !== null) return record.lineage;

@@ -2,7 +2,9 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { backupService } from '../../../../src/base/config/backup-service.ts';
+import { findCommand, parseInvocation } from '../../../../src/cli/run-cli.ts';
 import { keyFromFile } from '../../../../src/cluster/backup/formats/snapshot-key.ts';
 import { nights } from '../../../support/built-backup.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
@@ -112,4 +114,24 @@ test('S6: prune removes snapshots of ancestors only with --snapshot-prune-ancest
     out: expect.stringContaining('Lineage l5 and its ancestors in '),
   });
   expect(existsSync(oldest)).toBe(false);
+});
+
+test('prune keeps what the backup service keeps, whatever its settings file says', async () => {
+  const { store } = await storeOfSix();
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv('E2D_SNAPSHOT_BACKUP_URL', store);
+  vi.stubEnv('E2D_SNAPSHOT_KEEP_COUNT', '1');
+  const command = findCommand(['snapshot', 'prune']) ?? expect.unreachable();
+  const { run } = await command.load();
+  const prune = async (...args: string[]) => {
+    const { flags } = parseInvocation(command, [`--state-dir=${backupService.stateDir}`, ...args]);
+    const given = flags.given.map((one) => ({ ...one, isImplied: one.option === 'state-dir' }));
+    const out = vi.fn();
+    const terminal = { out, err() {}, errIsTerminal: false };
+    const call = { command, commands: [], argument: undefined, args: [], terminal };
+    await run({ ...call, flags: { ...flags, given } });
+    return out.mock.calls.join();
+  };
+  expect(await prune('--lineage=oak', '--force')).toContain('0 removed');
+  await expect(prune()).rejects.toThrow('service is not running');
 });
