@@ -13,7 +13,9 @@ export interface KeyComparison {
   readonly current: number;
   /** Those of them that the backup has had with the same create revision. */
   readonly known: number;
-  /** Those of them that it has also had with the same value. */
+  /** The lowest create revision among the others, or `Infinity`. */
+  readonly firstUnknown: number;
+  /** The known keys that the backup has also had with the same value. */
   readonly identical: number;
   /** How etcd's keys from before the end of the backup differ from those that it had then. */
   readonly difference: 'none' | 'one value' | 'more';
@@ -36,40 +38,69 @@ export interface LossEvidence {
   /** S38: the members' answers do not show a simple revert. */
   readonly mayBeDamaged: boolean;
   readonly position: LogPosition;
+  /** The number of all keys in etcd, and in the newest snapshot of `last` if that was empty or new. */
+  readonly keyCounts: { readonly now: number | null; readonly afterLoss: number | null };
   /** The revision to which a restore has raised etcd's, or 0. */
   readonly bumpedTo: number;
 }
 
 /** An etcd that loses its data at every start must not hold ever more backups. */
 const maxLostClusters = 4;
+/** More than an installer writes before the first snapshot. */
+const minUncomparedKeys = 2_000;
+
+/** Fewer keys can all come and go during an ordinary gap. */
+const minVanishedKeys = 10;
 
 /** Returns the clusters whose data etcd lacks, oldest first. */
 export function lostClusters(evidence: LossEvidence): readonly LostCluster[] {
-  const { last, lost, hasOtherPosition, position, bumpedTo } = evidence;
-  const all = [...lost, last];
-  const before = (backup: EarlierBackup) =>
-    all.slice(0, all.indexOf(backup)).map(({ cluster }) => cluster);
+  const all = [...evidence.lost, evidence.last];
+  const source = sourceOf(all, evidence);
+  const lost = source === null ? all : all.slice(0, all.indexOf(source));
+  return lost
+    .filter((_, at) => at === 0 || at > lost.length - maxLostClusters)
+    .map(({ cluster }) => cluster);
+}
+
+/** Returns the backup whose cluster etcd continues, or null if it is a new one. */
+function sourceOf(all: readonly EarlierBackup[], evidence: LossEvidence): EarlierBackup | null {
+  const { last, position, bumpedTo } = evidence;
   // Each revision takes a Raft entry, so only a restore gives a cluster more revisions than entries.
   const restoredRevision = Math.max(bumpedTo, position.revision - position.raftIndex);
   const isRestored = restoredRevision > 0;
-  const [source] = all
+  const [withSameKeys] = all
     .filter((backup) => hasDataOf(backup, { isRestored, wasLost: backup !== last }))
     .sort((a, b) => likenessOf(b) - likenessOf(a) || all.indexOf(b) - all.indexOf(a));
-  if (source !== undefined) return before(source);
-  if (!hasOtherPosition && !hasOtherKeys(evidence)) return before(last);
+  if (withSameKeys !== undefined) return withSameKeys;
+  if (isGap(evidence)) return last;
   // An export can be so old that the backup knows none of its keys.
   const isBumped = all.every(({ cluster }) => restoredRevision > cluster.revision);
-  if (isBumped) return last.keys?.current === 0 ? before(last) : [];
+  if (isBumped) return hasEarlierKeys(evidence, restoredRevision) ? (all[0] ?? last) : last;
   const stored = last.keys?.stored ?? null;
-  if (stored === 0 || (stored === null && isRestored)) return before(last);
-  const clusters = all.map(({ cluster }) => cluster);
-  return clusters.filter((_, at) => at === 0 || at > clusters.length - maxLostClusters);
+  const hadNothingToLose = stored === 0;
+  const isUncomparedRestore = stored === null && isRestored;
+  return hadNothingToLose || isUncomparedRestore ? last : null;
+}
+
+/** A new cluster without any old key contradicts nothing, once it has passed the old position. */
+function isGap(evidence: LossEvidence): boolean {
+  const { keys } = evidence.last;
+  const haveAllVanished = keys?.known === 0 && (keys.stored ?? 0) >= minVanishedKeys;
+  return !evidence.hasOtherPosition && !hasOtherKeys(evidence) && !haveAllVanished;
 }
 
 /** One damaged value may be all that a small cluster has, and is left to S38. */
 export function hasOtherKeys({ last, hasOtherDigest, mayBeDamaged }: LossEvidence): boolean {
   const { difference = 'none' } = last.keys ?? {};
   return difference === 'one value' ? !mayBeDamaged : difference === 'more' || hasOtherDigest;
+}
+
+/** A bump does not say which cluster was restored. It may be the empty one, with new writes. */
+function hasEarlierKeys({ last, keyCounts }: LossEvidence, restoredRevision: number): boolean {
+  if (last.keys !== null) return last.keys.firstUnknown <= restoredRevision;
+  // A large database may not fit the space for a comparison.
+  const { now, afterLoss } = keyCounts;
+  return now !== null && afterLoss !== null && now > minUncomparedKeys + 10 * afterLoss;
 }
 
 function hasDataOf(

@@ -58,4 +58,27 @@ export const dataLossGuards: readonly Guard[] = [
     without: '',
     caughtBy: inSimulation('an etcd that is wiped with a new ID'),
   },
+  {
+    id: 'S40-bump-of-empty',
+    rule: 'S40',
+    guard: 'a bump ends a loss only if it brings back keys that the new cluster never had',
+    prevents: 'A restore of the empty cluster turns status green.',
+    file: 'machines/backup-only/data-loss.ts',
+    find: 'hasEarlierKeys(evidence, restoredRevision)',
+    without: 'true',
+    caughtBy: inKeys('a bump of the empty cluster, with new writes'),
+  },
+  {
+    id: 'S40-repeated-id',
+    rule: 'S40',
+    guard: 'a lineage that reports a loss does not show that the lost cluster runs',
+    prevents: 'A second wipe, which repeats the cluster ID, ends the first loss.',
+    file: 'machines/backup-only/still-backed-up.ts',
+    find: 'lostBefore(entries, name).length === 0',
+    without: 'true',
+    caughtBy: {
+      file: 'test/unit/machines/backup-only/still-backed-up.test.ts',
+      test: 'does not pass for the lost one',
+    },
+  },
 ];

@@ -169,6 +169,7 @@ export class BackupSource {
       signal.throwIfAborted();
       endpoint.lost.throwIfAborted();
       const { lineage } = this.#begin(source, continued, series);
+      this.#losses.note(listing.entries, lineage);
       if (!urls.includes(endpoint.url)) {
         const damaged = refusedUrls.find((url) => urls.includes(url));
         log.warn(
@@ -403,6 +404,8 @@ export class BackupSource {
     const isMeant =
       hadEndpoint(last) &&
       this.#storedAtStart.filter(hadEndpoint).every((lineage) => ofCluster.includes(lineage));
+    // S40: the alarm continues across a restart, also while etcd is down.
+    if (isMeant) this.#losses.note(last.snapshots, last.name);
     const memberUrls = isMeant ? usableMemberUrls(members, urls) : [];
     return { cluster: { clusterId, members }, memberUrls };
   }

@@ -112,6 +112,10 @@ async function compareWith(
     hasOtherDigest: keys !== null && end !== null && contradicts(keys, end),
     mayBeDamaged,
     position: record,
+    keyCounts: {
+      now: keys?.keyCount ?? null,
+      afterLoss: earlier.newest.record.dataLoss?.keys ?? null,
+    },
     bumpedTo: current?.bumpedTo ?? 0,
   };
   const lost = lostClusters(evidence);

@@ -134,11 +134,12 @@ export class StoredKeys {
   compare(end: number): KeyComparison {
     const { values: stored, step } = this.#sample;
     const { values: current } = this.#current.sample;
-    let [hasOtherKey, otherValues] = [false, 0];
+    let [hasOtherKey, otherValues, firstUnknown] = [false, 0, Infinity];
     for (const [name, own] of current) {
       const latest = this.#latest.get(name);
       hasOtherKey ||= own.createRevision <= end && latest?.createRevision !== own.createRevision;
       if (own.revision <= end && latest?.mark !== own.mark) otherValues += 1;
+      if (!this.#known.has(name)) firstUnknown = Math.min(firstUnknown, own.createRevision);
     }
     const ofValues = otherValues === 1 ? 'one value' : 'none';
     return {
@@ -146,6 +147,7 @@ export class StoredKeys {
       surviving: [...stored.values()].filter((one) => one.hasLastValue || one.hasOverwrite).length,
       current: current.size,
       known: this.#known.size,
+      firstUnknown,
       identical: this.#identical.size,
       difference: hasOtherKey || otherValues > 1 ? 'more' : ofValues,
     };

@@ -1,5 +1,4 @@
-import { lastActiveMs } from '../../../../machines/backup/graph/external-lineages.ts';
-import { externalLineages, hasLineage } from '../../../../machines/backup/graph/graph.ts';
+import { hasLineage } from '../../../../machines/backup/graph/graph.ts';
 import {
   acceptedLossKey,
   lossReportOf,
@@ -8,6 +7,10 @@ import {
 } from '../../../../machines/backup/graph/open-loss.ts';
 import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
 import type { LostCluster } from '../../../../machines/backup/snapshot-record.ts';
+import {
+  isStillBackedUp,
+  lineageOfLost,
+} from '../../../../machines/backup-only/still-backed-up.ts';
 import type { DataLossReport } from '../../../../machines/status-report.ts';
 import { isStoreOutage } from '../../../adapters/object-stores/store-error.ts';
 import type { Timers } from '../../../base/clock/clock.ts';
@@ -70,6 +73,11 @@ export class LossWatch {
     return verdict;
   }
 
+  /** Takes the state of a lineage from a listing, if that has it. */
+  note(entries: readonly SnapshotEntry[], lineage: string): void {
+    if (hasLineage(entries, lineage)) this.#set(openLoss(entries, lineage));
+  }
+
   /** Looks for an operator's decision, if that is due. Never rejects. */
   async refresh(signal: AbortSignal): Promise<void> {
     const [lineage, nowMs] = [this.#report?.lineage, this.#deps.clock.nowMs()];
@@ -77,8 +85,7 @@ export class LossWatch {
     this.#checkedAtMs = Infinity;
     // A failure of the backup store has its own warning.
     const entries = await this.#read(lineage, signal).catch(() => []);
-    if (this.#report?.lineage === lineage && hasLineage(entries, lineage))
-      this.#set(openLoss(entries, lineage));
+    if (this.#report?.lineage === lineage) this.note(entries, lineage);
     this.#checkedAtMs = nowMs;
   }
 
@@ -89,8 +96,11 @@ export class LossWatch {
     const backup = BackupReader.of(store, await list(), { signal });
     const { entries } = backup.listing;
     const running: LostCluster[] = [];
-    for (const lost of lostBefore(entries, lineage))
-      if (await isStillBackedUp(lost, lineage, backup)) running.push(lost);
+    for (const lost of lostBefore(entries, lineage)) {
+      const last = lineageOfLost(lost, lineage, entries);
+      await listLastLogs(backup, last?.snapshots ?? []);
+      if (last && isStillBackedUp(lost, last, backup.contents)) running.push(lost);
+    }
     for (const lost of running) {
       await createSignedMarker(catalogue.store.objects, acceptedLossKey(lost), { keys, signal });
       this.#deps.log.warn(
@@ -111,16 +121,4 @@ export class LossWatch {
     if (before && !report)
       log.warn({ rule: 'S40' }, 'The lost data was restored or given up, so the backup is usable.');
   }
-}
-
-/** Two clusters can share a backup store. The second one then seems to replace the first. */
-async function isStillBackedUp(lost: LostCluster, lineage: string, backup: BackupReader) {
-  const all = externalLineages(backup.listing.entries);
-  const ownId = all.find(({ name }) => name === lineage)?.clusterId;
-  const [last] = all.filter(({ name, clusterId }) =>
-    clusterId === ownId ? name === lost.lineage : clusterId === lost.clusterId,
-  );
-  if (last === undefined) return false;
-  await listLastLogs(backup, last.snapshots);
-  return lastActiveMs(last, backup.contents.logs) > lost.endedByMs;
 }

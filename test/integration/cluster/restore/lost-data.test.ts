@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
-import { cp } from 'node:fs/promises';
+import { fileURLToPath } from 'node:url';
+import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { BackupProcess } from '../../../support/backup-process.ts';
@@ -201,7 +202,47 @@ test('S40: a revert and a restore at a new address need no operator, but a new i
   expect((await get('latest')).out).toContain('2 keys');
 });
 
-test('S40: e2d stays with the old members if only the one that it reads is wiped', async () => {
+test('S40: a loss stays across a restart, but one that an earlier release saw does not count', async () => {
+  const { etcd, shelf, start } = await setUp();
+  const member = etcd.member(0);
+  let backup = start(member);
+  const original = await backup.hasStored(await write(member, 5, 'original'));
+  await restart(member, () => member.wipe());
+  const lineage = await backup.hasStored(1, { notIn: original });
+  await backup.destroy();
+  await member.kill();
+  backup = start(member);
+  expect(await backup.until('the loss is reported', () => lossOf(backup))).toMatchObject({ lineage });
+  await backup.destroy();
+
+  const store = fileURLToPath(shelf.access[1] ?? '');
+  for (const { id } of await shelf.snapshots()) {
+    const path = join(store, id, 'e2d.json');
+    const { dataLoss: _, ...record } = JSON.parse(await readFile(path, 'utf8'));
+    await writeFile(path, JSON.stringify(record));
+  }
+  await restart(member, () => undefined);
+  await turnsGreen(start(member));
+});
+
+test('S40: a second cluster in the backup store is no loss once the first is backed up again', async () => {
+  const { etcd, start } = await setUp();
+  const [first, second] = [etcd.member(0), await etcd.addBlank()];
+  second.start('new', initialClusterOf([second]));
+  const running = start(first);
+  await running.hasStored(await write(first, 5, 'first'));
+  const backup = start(second);
+  await backup.hasStored(1);
+  await backup.until('the loss is no longer reported', async () => {
+    await write(first, 1, 'later');
+    return (await lossOf(backup)) === undefined;
+  });
+  expect(backup.log).toMatch(
+    /has lost its data.*is not lost, because it is still being backed up/s,
+  );
+});
+
+test('S40: e2d stays with the old members if one is wiped, and with the last of them', async () => {
   const { etcd, start } = await setUp(3);
   const [wiped, other] = [etcd.member(0), etcd.member(1)];
   const backup = start(wiped);
@@ -218,4 +259,11 @@ test('S40: e2d stays with the old members if only the one that it reads is wiped
     (await backup.report()).warnings.find((one) => one.includes('S40')),
   );
   expect(warning).toMatch(/^member m0 .* remove the member, and add it again/);
+
+  await Promise.all(etcd.members.map((member) => member.kill()));
+  other.start('new', initialClusterOf([other]), ['--force-new-cluster']);
+  await waitUntilEtcdHealthy(other);
+  await backup.hasStored(await write(other, 5, 'alone'));
+  await turnsGreen(backup);
+  expect(backup.log).not.toContain('etcd has lost its data');
 });

@@ -98,3 +98,17 @@ test('S22: at a start, a cluster in the place of one member does not displace a 
   expect(await openAtStart({ 'http://10.0.0.4:2379': 'c2', b: 'c1' })).toBe('c1');
   expect(await openAtStart({ a: 'c2' })).toBe('c2');
 });
+
+test('S40: a wiped founder has the old cluster ID, and is used only if the others have no quorum', async () => {
+  const all = { clusterId: 'c1', members: ['a', 'b', 'c'].flatMap(membersAt) };
+  const chosenAmong = async (running: readonly string[]) => {
+    const access = accessTo(new Map(running.map((url) => [url, 'c1'])), ['a']);
+    const dial = async (url: string) => ({
+      ...(await access.dial(url)),
+      memberList: async () => ({ members: url === 'a' ? membersAt('a') : all.members }),
+    });
+    const known = { failedUrl: 'a', foreign: new Map(), cluster: all, memberUrls: ['b', 'c'] };
+    return (await openSource({ ...access, dial } as typeof access, known, signal)).endpoint.url;
+  };
+  expect([await chosenAmong(['a', 'b', 'c']), await chosenAmong(['a'])]).toEqual(['b', 'a']);
+});

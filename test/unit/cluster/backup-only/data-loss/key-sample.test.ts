@@ -12,10 +12,10 @@ type Writes = readonly (readonly [key: string, value: string | null])[];
 const puts = (count: number, value: string, prefix = 'k'): Writes =>
   Array.from({ length: count }, (_, at) => [`${prefix}${at}`, value]);
 
-function eventsOf(writes: Writes): [number, StoredEvent][] {
+function eventsOf(writes: Writes, after = 1): [number, StoredEvent][] {
   const live = new Map<string, { createRevision: number; version: number }>();
   return writes.map(([name, text], at) => {
-    const [revision, key] = [at + 2, Buffer.from(name)];
+    const [revision, key] = [after + at + 1, Buffer.from(name)];
     const { createRevision = revision, version = 0 } = live.get(name) ?? {};
     live.set(name, { createRevision, version: version + 1 });
     if (text === null) live.delete(name);
@@ -29,8 +29,11 @@ interface Now {
   /** The revision of the snapshot that etcd was restored from. */
   readonly restoredAt?: number;
   readonly bumpedTo?: number;
+  /** The writes after the bump. */
+  readonly later?: Writes;
   readonly isBroken?: boolean;
   readonly mayBeDamaged?: boolean;
+  readonly hasOtherDigest?: boolean;
 }
 
 /** Returns the indexes of the lost backups. All but the last were already known to be lost. */
@@ -39,6 +42,7 @@ function lostOf(backups: readonly (Writes | null)[], writes: Writes, now: Now = 
   const current = new CurrentKeys();
   for (const [revision, event] of eventsOf(writes)) current.add(revision, event);
   if (bumpedTo > 0) current.add(bumpedTo, { kind: 'delete', key: Buffer.alloc(0) });
+  for (const [revision, event] of eventsOf(now.later ?? [], bumpedTo)) current.add(revision, event);
   const earlier = backups.map((backup, at) => {
     const stored = new StoredKeys(current);
     for (const [revision, event] of eventsOf(backup ?? [])) stored.add(revision, event);
@@ -47,14 +51,21 @@ function lostOf(backups: readonly (Writes | null)[], writes: Writes, now: Now = 
     const cluster = { ...names, revision, keys: stored.count, backedUpAtMs: 0, endedByMs: 0 };
     return { cluster, keys: backup && stored.compare(revision) };
   });
-  const revision = Math.max(writes.length + 1, bumpedTo);
+  const revision = Math.max(writes.length + 1, bumpedTo) + (now.later?.length ?? 0);
   const position = { revision, raftTerm: 2, raftIndex: revision + 3 - restoredAt };
   const last = earlier.at(-1) ?? expect.unreachable();
-  const evidence = { last, lost: earlier.slice(0, -1), position, bumpedTo: current.bumpedTo };
+  const keyCounts = { now: new Map(writes).size, afterLoss: 0 };
+  const evidence = {
+    keyCounts,
+    last,
+    lost: earlier.slice(0, -1),
+    position,
+    bumpedTo: current.bumpedTo,
+  };
   return lostClusters({
     ...evidence,
     hasOtherPosition: isBroken,
-    hasOtherDigest: false,
+    hasOtherDigest: now.hasOtherDigest ?? false,
     mayBeDamaged,
   }).map(({ lineage }) => Number(lineage));
 }
@@ -70,6 +81,9 @@ const rotated = [
 
 test.each<[string, Writes | null, Writes, Now?]>([
   ['an empty etcd', data, []],
+  ['a new cluster that is past the old revision with only leases', data, puts(90, 'lease', 'l'), { isBroken: false }],
+  ['a cluster of few keys with another digest', installer, [], { isBroken: false, hasOtherDigest: true }],
+  ['a restore that shares only an installer', data, [...installer, ...puts(40, 'x', 'other')], { restoredAt: 44 }],
   ['another value of the only key', puts(1, 'a'), puts(1, 'b'), { isBroken: false }],
   [
     'other values that most members have',
@@ -92,6 +106,7 @@ test.each<[string, Writes | null, Writes, Now?]>([
   ['a gap in which every key was rewritten', data, rewritten, { isBroken: false }],
   ['a gap whose backup is unreadable', null, data, { isBroken: false }],
   ['damage to the only value', puts(1, 'a'), puts(1, 'b'), { isBroken: false, mayBeDamaged: true }],
+  ['a gap in which a few keys were deleted', installer, [], { isBroken: false }],
   ['the end of a cluster without keys', [], []],
   ['the end of a cluster whose keys all had a lease', puts(60, 'lease'), []],
   ['a revert that leaves a tenth of the keys', data, data.slice(0, 6)],
@@ -118,7 +133,16 @@ test.each<[string, Writes | null, Writes, Now?]>([
 
 const installed = [...installer, ...puts(20, 'new', 'n')];
 
-test.each<[string, Writes, Writes, Now, number[]]>([
+test.each<[string, Writes | null, Writes, Now, number[]]>([
+  ['a bump of the empty cluster, with new writes', [], [], { bumpedTo: 1_000, later: data }, [0]],
+  ['a small bumped export that cannot be compared', null, puts(5, 'x', 'new'), { bumpedTo: 1_000 }, [0]],
+  [
+    'a large bumped export that cannot be compared',
+    null,
+    puts(3_000, 'x', 'old'),
+    { bumpedTo: 9_000 },
+    [],
+  ],
   ['a second loss', installed, [], {}, [0, 1]],
   ['a second loss of an empty cluster', [], [], {}, [0]],
   ['a gap', installed, installed, { isBroken: false }, [0]],
