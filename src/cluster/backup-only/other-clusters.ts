@@ -1,4 +1,4 @@
-import type { ClusterId, Member } from '../../../machines/facts.ts';
+import type { ClusterId, Member, MemberId } from '../../../machines/facts.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import type { PinnedEndpoint } from '../../adapters/etcd/client/pinned-endpoint.ts';
 import { isMachineLocal, usableMemberUrls } from './member-urls.ts';
@@ -10,7 +10,12 @@ interface OwnCluster {
   readonly clusterId: ClusterId;
   readonly members: readonly Member[];
   readonly revision: number;
-  readonly hasLostData?: boolean;
+  readonly hasLostData?: boolean | undefined;
+}
+
+interface LastCheck extends Pick<OwnCluster, 'hasLostData'> {
+  readonly atMs: number;
+  readonly source: PinnedEndpoint;
 }
 
 type Answer = OwnCluster & { readonly url: string };
@@ -23,7 +28,9 @@ export class OtherClusters {
   readonly #access: SourceAccess;
   #found: ReadonlyMap<string, ClusterId> = new Map();
   #warnings: readonly string[] = [];
-  #last: { readonly atMs: number; readonly source: PinnedEndpoint } | null = null;
+  /** The members that did not answer the last check. */
+  #silent: readonly MemberId[] = [];
+  #last: LastCheck | null = null;
 
   constructor(access: SourceAccess) {
     this.#access = access;
@@ -42,8 +49,10 @@ export class OtherClusters {
   async refresh(source: PinnedEndpoint, own: OwnCluster): Promise<readonly string[]> {
     const { urls, clock } = this.#access;
     const atMs = clock.nowMs();
-    if (this.#last?.source === source && atMs - this.#last.atMs < checkEveryMs) return [];
-    this.#last = { atMs, source };
+    const [last, { hasLostData }] = [this.#last, own];
+    const isSame = last?.source === source && last.hasLostData === hasLostData;
+    if (isSame && atMs - last.atMs < checkEveryMs) return [];
+    this.#last = { atMs, source, hasLostData };
     const others = [...urls, ...usableMemberUrls(own.members, urls)]
       .filter((url) => url !== source.url)
       .sort();
@@ -57,7 +66,17 @@ export class OtherClusters {
     const warnings = answers
       .filter((answer) => foreign.includes(answer) || isSplitOff(answer.members, own))
       .flatMap((answer) => warningOf(answer, own, urls));
-    this.#warnings = [...new Set(warnings)];
+    // A firewall may block the members that the operator has not listed.
+    const expected = urls.includes(source.url) ? urls : others;
+    const answering = [source.url, ...answers.map(({ url }) => url)];
+    const silent = own.members.filter(
+      ({ clientUrls }) =>
+        clientUrls.some((url) => expected.includes(url)) &&
+        !clientUrls.some((url) => answering.includes(url)),
+    );
+    const lasting = silent.filter(({ id }) => isSame && !hasLostData && this.#silent.includes(id));
+    this.#silent = silent.map(({ id }) => id);
+    this.#warnings = [...new Set(warnings), ...lasting.map(silentWarning)];
     return this.#warnings.filter((warning) => !before.includes(warning));
   }
 
@@ -73,6 +92,18 @@ export class OtherClusters {
   }
 }
 
+const replaceMember =
+  'Stop that etcd, remove the member, and add it again with an empty data directory';
+
+/** A wiped member that cannot form a cluster alone answers no client at all. */
+function silentWarning(member: Member): string {
+  return (
+    `member ${memberName(member)} has not answered e2d for a minute. The other members have ` +
+    'quorum, and e2d backs them up. If it has lost its data, do not restore (rule S40). ' +
+    `Replace it instead: ${replaceMember.toLowerCase()}`
+  );
+}
+
 function warningOf(answer: Answer, own: OwnCluster, listed: readonly string[]): readonly string[] {
   const { url, clusterId, members } = answer;
   const isShared = ({ peerUrls }: Member) =>
@@ -85,8 +116,15 @@ function warningOf(answer: Answer, own: OwnCluster, listed: readonly string[]): 
   if (wiped !== undefined && !own.hasLostData && answer.revision < own.revision) {
     return [
       `member ${memberName(wiped)} runs a separate cluster, so it has probably lost its data ` +
-        '(rule S40). The other members have quorum, and e2d backs them up. Do not restore. Stop ' +
-        'that etcd, remove the member, and add it again with an empty data directory',
+        '(rule S40). The other members have quorum, and e2d backs them up. Do not restore. ' +
+        replaceMember,
+    ];
+  }
+  if (wiped !== undefined && own.hasLostData && answer.revision > own.revision) {
+    return [
+      `member ${memberName(wiped)} still has other data, up to revision ${answer.revision}. If ` +
+        'that is the lost data, it can be newer than the backup. Before you restore, see ' +
+        'docs/runbooks/etcd-lost-its-data.md#one-member-still-has-the-data',
     ];
   }
   if (!listed.includes(url) || clusterId === own.clusterId) return [];

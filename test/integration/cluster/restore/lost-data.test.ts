@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { BackupProcess } from '../../../support/backup-process.ts';
 import { callE2d, callE2dJson } from '../../../support/call-e2d.ts';
@@ -212,7 +212,9 @@ test('S40: a loss stays across a restart, but one that an earlier release saw do
   await backup.destroy();
   await member.kill();
   backup = start(member);
-  expect(await backup.until('the loss is reported', () => lossOf(backup))).toMatchObject({ lineage });
+  expect(await backup.until('the loss is reported', () => lossOf(backup))).toMatchObject({
+    lineage,
+  });
   await backup.destroy();
 
   const store = fileURLToPath(shelf.access[1] ?? '');

@@ -112,3 +112,36 @@ test('S40: a wiped founder has the old cluster ID, and is used only if the other
   };
   expect([await chosenAmong(['a', 'b', 'c']), await chosenAmong(['a'])]).toEqual(['b', 'a']);
 });
+
+/** Returns the warnings after two checks, a minute apart. `b` is down unless it has a revision. */
+async function warningsAbout(revision: number | null, hasLostData = false) {
+  let nowMs = 0;
+  const access = accessTo(new Map([['a', 'c1']]));
+  const dial = async (url: string) => ({
+    ...(await access.dial(url)),
+    ...(url === 'b' &&
+      revision !== null && { status: async () => ({ clusterId: 'c2', revision }) }),
+  });
+  const others = new OtherClusters({
+    ...access,
+    dial,
+    clock: { nowMs: () => nowMs },
+  } as typeof access);
+  const members = ['a', 'b'].flatMap(membersAt).map((one) => ({ ...one, clientUrls: [one.id] }));
+  const [source, own] = [await access.dial('a'), { ...cluster, members, hasLostData }];
+  const first = await others.refresh(source, own);
+  nowMs += 60_000;
+  return [first, await others.refresh(source, own)];
+}
+
+test('S40: a member that stays silent, or runs an emptier cluster, is to be replaced', async () => {
+  const advice = [expect.stringMatching(/^member b .* remove the member, and add it again/)];
+  expect(await warningsAbout(null)).toEqual([[], advice]);
+  expect(await warningsAbout(1)).toEqual([advice, []]);
+});
+
+test('S37: after a loss, the member that may have the data is not to be replaced', async () => {
+  expect(await warningsAbout(null, true)).toEqual([[], []]);
+  const advice = [expect.stringContaining('member b still has other data, up to revision 80')];
+  expect(await warningsAbout(80, true)).toEqual([advice, []]);
+});

@@ -81,9 +81,24 @@ const rotated = [
 
 test.each<[string, Writes | null, Writes, Now?]>([
   ['an empty etcd', data, []],
-  ['a new cluster that is past the old revision with only leases', data, puts(90, 'lease', 'l'), { isBroken: false }],
-  ['a cluster of few keys with another digest', installer, [], { isBroken: false, hasOtherDigest: true }],
-  ['a restore that shares only an installer', data, [...installer, ...puts(40, 'x', 'other')], { restoredAt: 44 }],
+  [
+    'a new cluster that is past the old revision with only leases',
+    data,
+    puts(90, 'lease', 'l'),
+    { isBroken: false },
+  ],
+  [
+    'a cluster of few keys with another digest',
+    installer,
+    [],
+    { isBroken: false, hasOtherDigest: true },
+  ],
+  [
+    'a restore that shares only an installer',
+    data,
+    [...installer, ...puts(40, 'x', 'other')],
+    { restoredAt: 44 },
+  ],
   ['another value of the only key', puts(1, 'a'), puts(1, 'b'), { isBroken: false }],
   [
     'other values that most members have',
@@ -135,7 +150,13 @@ const installed = [...installer, ...puts(20, 'new', 'n')];
 
 test.each<[string, Writes | null, Writes, Now, number[]]>([
   ['a bump of the empty cluster, with new writes', [], [], { bumpedTo: 1_000, later: data }, [0]],
-  ['a small bumped export that cannot be compared', null, puts(5, 'x', 'new'), { bumpedTo: 1_000 }, [0]],
+  [
+    'a small bumped export that cannot be compared',
+    null,
+    puts(5, 'x', 'new'),
+    { bumpedTo: 1_000 },
+    [0],
+  ],
   [
     'a large bumped export that cannot be compared',
     null,
