@@ -2,6 +2,7 @@ import type { Guard } from './guard.ts';
 
 const file = 'test/unit/cluster/restore-keys/dangerous-writes.test.ts';
 const ofUndo = 'test/unit/cluster/restore-keys/undo.test.ts';
+const ofObjects = 'test/unit/cluster/restore-keys/existing-objects.test.ts';
 
 export const undoGuards: readonly Guard[] = [
   {
@@ -30,8 +31,8 @@ export const undoGuards: readonly Guard[] = [
     guard: 'a volume is not written after the write of its claim has failed',
     prevents: 'Kubernetes destroys the data of the restored volume.',
     file: 'src/cluster/restore-keys/check-volumes.ts',
-    find: 'volume.needs = claim;',
-    without: '',
+    find: 'addNeed(volume, claim);',
+    without: ';',
     caughtBy: { file, test: 'is not written if the write of its claim fails' },
   },
   {
@@ -123,5 +124,65 @@ export const undoGuards: readonly Guard[] = [
     find: 'Number(createRevision) <= chosenPoint.revision',
     without: 'Number(createRevision) >= 0',
     caughtBy: { file: ofUndo, test: 'created again and changed is ambiguous' },
+  },
+  {
+    id: 'S39-live-status',
+    rule: 'S39',
+    guard: 'an object that exists keeps its live status',
+    prevents: 'A job runs twice, or an operator stops its working primary.',
+    file: 'src/cluster/restore-keys/existing-objects.ts',
+    find: 'return withLiveState(stored.value, live.value);',
+    without: 'return stored.value;',
+    caughtBy: { file: ofObjects, test: 'keeps the live status' },
+  },
+  {
+    id: 'S39-patch-not-written',
+    rule: 'S39',
+    guard: 'a new combination of fields goes through the API server',
+    prevents: 'Later changes to an object are lost.',
+    file: 'src/cluster/restore-keys/plan-keys.ts',
+    find: 'withholdPatches(planned);',
+    without: '',
+    caughtBy: { file: ofObjects, test: 'reverts only its own fields' },
+  },
+  {
+    id: 'S39-one-way-edit',
+    rule: 'S39',
+    guard: 'an edit that is harmful to take back is refused',
+    prevents: 'A kind can no longer be listed, or claims are deleted.',
+    file: 'src/cluster/restore-keys/existing-objects.ts',
+    find: 'if (message !== undefined)',
+    without: "if (message === '')",
+    caughtBy: { file: ofObjects, test: 'is refused unless forced' },
+  },
+  {
+    id: 'S39-missing-version',
+    rule: 'S39',
+    guard: 'an object is refused in a version that its definition lacks',
+    prevents: 'Its kind can no longer be listed.',
+    file: 'src/cluster/restore-keys/check-conflicts.ts',
+    find: 'versions.includes(version)',
+    without: 'versions.length > 0',
+    caughtBy: { file: ofObjects, test: 'that its definition lacks' },
+  },
+  {
+    id: 'S39-empty-volumes',
+    rule: 'S39',
+    guard: 'a StatefulSet is scaled up only after its claims are back',
+    prevents: 'A database starts on new, empty volumes.',
+    file: 'src/cluster/restore-keys/plan-keys.ts',
+    find: 'await checkDependents(planned, cluster, options);',
+    without: '',
+    caughtBy: { file: ofObjects, test: 'is refused without them' },
+  },
+  {
+    id: 'S39-patch-after-claims',
+    rule: 'S39',
+    guard: 'a patch is printed only after what its object needs was written',
+    prevents: 'A pasted command starts a database on empty volumes.',
+    file: 'src/cluster/restore-keys/existing-objects.ts',
+    find: 'isWritten(one) && one.writtenAt',
+    without: 'isWritten(one)',
+    caughtBy: { file: ofObjects, test: 'gets its patch only after them' },
   },
 ];

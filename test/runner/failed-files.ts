@@ -6,7 +6,7 @@ import { z } from 'zod';
 
 /** These choose the tools, the etcd and the inputs of a run, so a repetition needs them too. */
 export const runSetting =
-  /^(PATH|E2D_(BIN|ETCD_BIN_DIR)|FUZZ_SEED|TEST_(FAULTS_NODE|NODE|LONG|SETUPS|PROPERTY_SEED|CHROMIUM))$/;
+  /^(PATH|E2D_(BIN|ETCD_BIN_DIR)|FUZZ_SEED|TEST_(FAULTS_NODE|NODE|LONG|SETUPS|PROPERTY_SEED|UNDO_SEEDS|CHROMIUM))$/;
 
 const recordSchema = z.object({ file: z.string(), settings: z.record(z.string(), z.string()) });
 

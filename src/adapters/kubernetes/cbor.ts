@@ -12,7 +12,7 @@ const SIMPLE_VALUES = new Map([
  * Decodes the CBOR that the API server writes into the value that its JSON would have. Throws on
  * anything else, such as an item of indefinite length.
  */
-export function decodeCbor(bytes: Buffer): unknown {
+export function decodeCbor(bytes: Buffer, isExact = false): unknown {
   let offset = 0;
 
   function take(count: number): Buffer {
@@ -28,6 +28,10 @@ export function decodeCbor(bytes: Buffer): unknown {
     const argument = info < 24 ? Buffer.of(info) : take(2 ** (info - 24));
     if (major === MAJOR.simple) return simpleValue(argument);
     const number = argument.reduce((sum, byte) => sum * 256 + byte, 0);
+    if (isExact && major <= MAJOR.negative && number >= Number.MAX_SAFE_INTEGER) {
+      const large = argument.readBigUInt64BE();
+      return major === MAJOR.unsigned ? large : -1n - large;
+    }
     if (major === MAJOR.unsigned) return number;
     if (major === MAJOR.negative) return -1 - number;
     if (major === MAJOR.bytes || major === MAJOR.text) return take(number).toString(encoding);

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { decodeCbor } from './cbor.ts';
+import { parseExactJson } from './exact-json.ts';
 
 const objectSchema = z.looseObject({
   apiVersion: z.string(),
@@ -57,8 +58,17 @@ export async function mayBeMarked(value: Uint8Array): Promise<boolean> {
   }
 }
 
+/** Decodes an object without any loss, in the form that exact-json.ts describes. */
+export async function decodeExactly(value: Uint8Array): Promise<KubernetesObject | undefined> {
+  const decoded = await decodeKubernetesValue(value, { isExact: true });
+  return decoded.kind === 'object' ? decoded.object : undefined;
+}
+
 /** Decodes a value that kube-apiserver stored. Any other value, or a damaged one, is `other`. */
-export async function decodeKubernetesValue(value: Uint8Array): Promise<KubernetesValue> {
+export async function decodeKubernetesValue(
+  value: Uint8Array,
+  { isExact = false } = {},
+): Promise<KubernetesValue> {
   const bytes = Buffer.from(value.buffer, value.byteOffset, value.byteLength);
   const start = startOf(bytes);
   const [prefix, provider = '', version, name = ''] = ENCRYPTED_PREFIX.exec(start) ?? [];
@@ -71,13 +81,14 @@ export async function decodeKubernetesValue(value: Uint8Array): Promise<Kubernet
   }
   if (start.startsWith(PROTOBUF_PREFIX)) {
     const { decodeEnvelope } = await import('./protobuf.ts');
-    return objectFrom(() => decodeEnvelope(bytes.subarray(PROTOBUF_PREFIX.length)));
+    return objectFrom(() => decodeEnvelope(bytes.subarray(PROTOBUF_PREFIX.length), isExact));
   }
   if (start.startsWith(CBOR_PREFIX)) {
-    return objectFrom(() => ({ object: decodeCbor(bytes), incomplete: false }));
+    return objectFrom(() => ({ object: decodeCbor(bytes, isExact), incomplete: false }));
   }
   if (!start.startsWith('{')) return { kind: 'other' };
-  return objectFrom(() => ({ object: JSON.parse(bytes.toString()), incomplete: false }));
+  const parse = isExact ? parseExactJson : JSON.parse;
+  return objectFrom(() => ({ object: parse(bytes.toString()), incomplete: false }));
 }
 
 function objectFrom(decode: () => { object: unknown; incomplete: boolean }): KubernetesValue {

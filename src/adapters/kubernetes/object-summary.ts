@@ -9,15 +9,19 @@ function lenient<T extends z.ZodType>(schema: T) {
 const text = lenient(z.string());
 
 const ownerSchema = z.object({
+  apiVersion: text,
   kind: z.string(),
   name: z.string(),
   uid: z.string(),
   controller: lenient(z.boolean()),
 });
 
+export type Owner = z.infer<typeof ownerSchema>;
+
 const conditionSchema = z.object({ type: text, status: text, message: text });
 
 const summarySchema = z.object({
+  apiVersion: z.string(),
   metadata: z.object({
     namespace: text,
     uid: text,

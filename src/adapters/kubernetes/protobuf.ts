@@ -1,4 +1,5 @@
 import protobuf from 'protobufjs';
+import { UNKNOWN_FIELD } from './exact-json.ts';
 import { type FieldSchema, schemaOf } from './schemas/lookup.ts';
 
 /** The value of a field on the wire: a varint, or bytes. */
@@ -8,6 +9,7 @@ type Entry = readonly [name: string, value: unknown];
 
 interface Findings {
   incomplete: boolean;
+  readonly isExact?: boolean;
 }
 
 const WIRE_TYPE = { varint: 0, bytes: 2 } as const;
@@ -22,11 +24,14 @@ const UNKNOWN_KIND: readonly FieldSchema[] = [
 ];
 
 /** Decodes the `runtime.Unknown` message that wraps each object. Throws if it is damaged. */
-export function decodeEnvelope(bytes: Buffer): { object: unknown; incomplete: boolean } {
+export function decodeEnvelope(
+  bytes: Buffer,
+  isExact = false,
+): { object: unknown; incomplete: boolean } {
   const envelope = readFields(bytes);
   const typeMeta = readFields(bytesAt(envelope, 1));
   const [apiVersion, kind] = [bytesAt(typeMeta, 1).toString(), bytesAt(typeMeta, 2).toString()];
-  const findings = { incomplete: false };
+  const findings = { incomplete: false, isExact };
   const schema = schemaOf(`${apiVersion}.${kind}`) ?? UNKNOWN_KIND;
   const fields = Object.fromEntries(decodeMessage(bytesAt(envelope, 2), schema, findings));
   return { object: { apiVersion, kind, ...fields }, incomplete: findings.incomplete };
@@ -64,8 +69,9 @@ export function kmsKeyIdOf(bytes: Buffer): string {
 function decodeMessage(bytes: Buffer, schema: readonly FieldSchema[], findings: Findings): Entry[] {
   const fields = readFields(bytes);
   const known = schema.filter(({ number }) => fields.has(number));
-  if (known.length < fields.size && hasUnknownContent(fields, schema)) findings.incomplete = true;
-  return schema.flatMap((field): Entry[] => {
+  const unknown = known.length < fields.size ? unknownContent(fields, schema) : [];
+  if (unknown.length > 0) findings.incomplete = true;
+  const entries = schema.flatMap((field): Entry[] => {
     const values = fields.get(field.number);
     if (values === undefined) return field.empty === 'null' ? [[field.name, null]] : [];
     if (field.name === '') {
@@ -74,13 +80,18 @@ function decodeMessage(bytes: Buffer, schema: readonly FieldSchema[], findings: 
     const value = decodeField(values, field, findings);
     return field.empty === 'omit' && !value ? [] : [[field.name, value]];
   });
+  return findings.isExact ? entries.concat(unknown) : entries;
 }
 
 /** Kubernetes also writes fields that are not set, so an empty unknown field hides nothing. */
-function hasUnknownContent(fields: WireFields, schema: readonly FieldSchema[]): boolean {
+function unknownContent(fields: WireFields, schema: readonly FieldSchema[]): Entry[] {
   return [...fields]
     .filter(([number]) => !schema.some((field) => field.number === number))
-    .some(([, values]) => values.some((one) => (typeof one === 'bigint' ? one : one.length)));
+    .filter(([, values]) => values.some((one) => (typeof one === 'bigint' ? one : one.length)))
+    .map(([number, values]) => [
+      `${UNKNOWN_FIELD}${number}`,
+      values.map((one) => (typeof one === 'bigint' ? one : one.toString('base64'))).join(),
+    ]);
 }
 
 function decodeField(
@@ -98,7 +109,8 @@ function decodeField(
 }
 
 function decodeValue(value: WireValue | undefined, type: string, findings: Findings): unknown {
-  if (type === 'int') return asNumber(value);
+  if (type === 'int')
+    return findings.isExact && !Number.isSafeInteger(asNumber(value)) ? value : asNumber(value);
   if (type === 'bool') return asNumber(value) !== 0;
   const bytes = asBytes(value);
   if (type === 'string') return bytes.toString();

@@ -7,6 +7,7 @@ export const resources = {
   namespaces: 'namespaces',
   pods: 'pods',
   services: 'services/specs',
+  statefulSets: 'statefulsets',
   volumes: 'persistentvolumes',
 } as const;
 
@@ -18,6 +19,11 @@ const renamed: ReadonlyMap<string, string> = new Map([
   [resources.endpoints, 'endpoints'],
   [resources.services, 'services'],
 ]);
+
+/** Returns the directory of a built-in resource, given its plural. */
+export function directoryOf(plural: string): string {
+  return [...renamed].find(([, name]) => name === plural)?.[0] ?? plural;
+}
 
 /** Returns kubectl's name for a directory, such as `widgets.example.com`. */
 export function resourceName(resource: string): string {

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { decodeKubernetesValue } from './decode.ts';
-import { resourceName } from './resources.ts';
+import { directoryOf, resourceName } from './resources.ts';
 import { builtInKinds } from './schemas/lookup.ts';
 
 /** The API server has these in its code, so neither etcd nor the schemas show them. */
@@ -56,6 +56,18 @@ function pluralOf(singular: string): string {
   if (singular === 'endpoints') return singular;
   if (/[^aeiou]y$/.test(singular)) return `${singular.slice(0, -1)}ies`;
   return /(s|x|z|ch|sh)$/.test(singular) ? `${singular}es` : `${singular}s`;
+}
+
+/** Returns the directory in etcd of a kind. For a custom one, it guesses the plural. */
+export function directoryOfKind(apiVersion: string, kind: string) {
+  const [group, plural] = [groupOf(apiVersion), pluralOf(kind.toLowerCase())];
+  const builtIn = builtIns.find((one) => one.group === group && one.words[1] === plural);
+  const directory = builtIn?.resource === plural ? directoryOf(plural) : `${group}/${plural}`;
+  return { directory, isGuess: builtIn === undefined };
+}
+
+export function groupOf(apiVersion: string): string {
+  return apiVersion.slice(0, Math.max(0, apiVersion.indexOf('/')));
 }
 
 function splitAtDot(text: string): readonly [word: string, rest: string | null] {

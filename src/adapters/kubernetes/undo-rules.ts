@@ -1,5 +1,5 @@
 import { compactionKey } from './holds-kubernetes.ts';
-import type { ObjectSummary } from './object-summary.ts';
+import type { ObjectSummary, Owner } from './object-summary.ts';
 import { resources } from './resources.ts';
 import { namespaceKey, type ObjectKey, parseObjectKey } from './storage-key.ts';
 
@@ -12,6 +12,7 @@ export const undoRules = {
     'deployment.kubernetes.io/revision',
     'deployment.kubernetes.io/desired-replicas',
     'deployment.kubernetes.io/max-replicas',
+    'deprecated.daemonset.template.generation',
   ],
   /** Kubernetes writes these all the time, even if nothing happens. */
   routine: ['events', 'leases', 'masterleases', 'peerserverleases'],
@@ -100,6 +101,17 @@ export function holdsData(resource: string): boolean {
   );
 }
 
+/** Tells whether the controller of an object makes a new one that is just as good. */
+export function isReplaceable(resource: string, object: ObjectSummary | undefined): boolean {
+  const owners = object?.metadata.ownerReferences ?? [];
+  return isShortLived(resource) && owners.some(({ controller }) => controller);
+}
+
+/** A volume names its claim by UID, so a new object cannot stand in for the old one. */
+export function isBoundByUid(resource: string): boolean {
+  return resource === resources.claims || resource === resources.volumes;
+}
+
 export function isPrerequisite(resource: string): boolean {
   return undoRules.prerequisites.some((one) => one === resource);
 }
@@ -179,11 +191,33 @@ export function releaseOfRecord(object: ObjectKey | null): string | undefined {
 
 /** Returns the keys of the namespace and the definition whose deletion also deletes an object. */
 export function containersOf({ resource, namespace }: ObjectKey, root: string): string[] {
-  const [group, plural] = resource.split('/');
-  return [
-    ...(namespace === null ? [] : [namespaceKey(namespace, root)]),
-    ...(group?.includes('.') ? [`${root}/${resources.definitions}/${plural}.${group}`] : []),
-  ];
+  const inNamespace = namespace === null ? [] : [namespaceKey(namespace, root)];
+  return inNamespace.concat(definitionKey(resource, root) ?? []);
+}
+
+/** Returns the key of a custom resource's definition. A built-in resource has none. */
+export function definitionKey(resource: string, root: string): string | undefined {
+  const [group = '', plural] = resource.split('/');
+  const isCustom = group.includes('.') && !/^api(extensions|registration)\.k8s\.io$/.test(group);
+  return isCustom ? `${root}/${resources.definitions}/${plural}.${group}` : undefined;
+}
+
+/**
+ * Returns the key of the StatefulSet that has given up a claim. When one scales down, it makes each
+ * surplus pod the owner of its claims. The claim of an ephemeral volume begins with its pod's name.
+ */
+export function condemnedBy(
+  claim: ObjectKey | null,
+  owners: readonly Pick<Owner, 'kind' | 'name'>[] = [],
+) {
+  if (claim?.resource !== resources.claims) return undefined;
+  const pod = owners.find(({ kind, name }) => kind === 'Pod' && claim.name.endsWith(`-${name}`));
+  const set = pod?.name.replace(/-\d+$/, '');
+  return set && `${claim.root}/${resources.statefulSets}/${claim.namespace}/${set}`;
+}
+
+export function isCondemnedClaim(key: string, root: string, object?: ObjectSummary): boolean {
+  return condemnedBy(parseObjectKey(key, root), object?.metadata.ownerReferences) !== undefined;
 }
 
 export function isKubernetesKey(key: string, root: string): boolean {

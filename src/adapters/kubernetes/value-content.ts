@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { z } from 'zod';
-import { decodeKubernetesValue, type KubernetesObject } from './decode.ts';
+import { decodeExactly, decodeKubernetesValue, type KubernetesObject } from './decode.ts';
+import { exactJson } from './exact-json.ts';
 import { type LastManagers, managersOf } from './likely-writer.ts';
 import { summaryOf } from './object-summary.ts';
 import { isKubernetesKey, undoRules } from './undo-rules.ts';
@@ -12,8 +13,10 @@ export interface ValueContent {
   /** The `deletionTimestamp`. */
   readonly markedAt?: string | undefined;
   readonly createdAt?: string | undefined;
+  readonly generation?: number | undefined;
   readonly isEncrypted?: boolean;
   readonly hasController?: boolean;
+  readonly owners?: readonly { readonly kind: string; readonly name: string }[];
   /** For a volume or a claim. Kubernetes deletes a `reclaimed` volume, because its claim is gone. */
   readonly binding?: 'unbound' | 'bound' | 'reclaimed' | undefined;
   readonly ofStatus?: LastManagers | null;
@@ -23,8 +26,17 @@ export interface ValueContent {
 const fieldsSchema = z.record(z.string(), z.unknown()).catch({});
 const metadataSchema = z.object({
   creationTimestamp: z.string().optional().catch(undefined),
+  generation: z.number().optional().catch(undefined),
   deletionTimestamp: z.string().optional().catch(undefined),
-  ownerReferences: z.array(z.object({ controller: z.boolean().optional() })).catch([]),
+  ownerReferences: z
+    .array(
+      z.object({
+        kind: z.string().catch(''),
+        name: z.string().catch(''),
+        controller: z.boolean().optional(),
+      }),
+    )
+    .catch([]),
 });
 
 /** JSON.parse rounds such a number, which would hide a change. */
@@ -45,14 +57,17 @@ export async function contentOf(value: Uint8Array): Promise<ValueContent> {
     return { digest: digestOf(value), isEncrypted: decoded.kind === 'encrypted' };
   const { object, incomplete } = decoded;
   const metadata = metadataSchema.parse(object.metadata);
-  const { deletionTimestamp: markedAt, ownerReferences } = metadata;
+  const { deletionTimestamp: markedAt, ownerReferences, generation } = metadata;
   const essence = JSON.stringify(essenceOf(object, markedAt), sortFields);
+  // A change may be in a field that e2d has no schema for.
+  const exact = (incomplete || largeNumber.test(essence)) && (await decodeExactly(value));
   return {
-    // A change may be in a field that e2d cannot decode.
-    digest: digestOf(incomplete || largeNumber.test(essence) ? value : essence),
+    digest: digestOf(exact ? exactJson(essenceOf(exact, markedAt)) : essence),
     markedAt,
     createdAt: metadata.creationTimestamp,
+    generation,
     hasController: ownerReferences.some(({ controller }) => controller),
+    owners: ownerReferences,
     binding: bindingOf(object),
     ...managersOf(object),
   };

@@ -1,9 +1,12 @@
 import { isKubernetesKey } from '../../adapters/kubernetes/undo-rules.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { cancelSweeps, type Reread } from '../../cluster/restore-keys/cancel-sweeps.ts';
+import { patchOf } from '../../cluster/restore-keys/existing-objects.ts';
 import {
   isWritten,
   type KeyGroup,
   type KeyRow,
+  needsPatch,
   type PlannedKey,
   type RefusalReason,
   type RestoreOptions,
@@ -37,8 +40,10 @@ export interface KeyTask {
   readonly values: ReadonlyMap<string, StoredValue>;
   readonly options: Pick<
     RestoreOptions,
-    'selector' | 'outcomes' | 'deletesCreated' | 'chosenPoint'
+    'selector' | 'outcomes' | 'deletesCreated' | 'chosenPoint' | 'showsSecrets'
   >;
+  /** Leaves standard output to the patches, so that a shell can read it. */
+  readonly printsOnlyPatches?: boolean;
   /** The first lines of the preview, and the same facts as JSON. */
   readonly heading: string;
   readonly fields: object;
@@ -48,6 +53,8 @@ export interface KeyTask {
   readonly pinned: { readonly args: readonly string[]; readonly flags: readonly string[] };
   /** Sees the plan before it is shown, and may throw. Returns more text for the preview. */
   review(keys: readonly PlannedKey[]): Promise<readonly string[]>;
+  /** Reads the values again, if a deletion that goes on can add to them. */
+  readonly reread?: Reread;
   /** The start of the last sentence, such as `Restored 2 keys`. */
   summary(written: number): string;
   /** Returns what to print after the keys were written. */
@@ -89,19 +96,26 @@ export async function applyKeys(task: KeyTask, context: KeyRun): Promise<number>
   };
   const [isDryRun, isJson] = [isOn('dry-run', invocation), isOn('json', invocation)];
   const asksAfter = isDryRun || isOn('yes', invocation) ? null : await liveRevision(context);
-  const groups = await progress.during('Comparing', () =>
+  let groups = await progress.during('Comparing', () =>
     planKeys(task.values, keys, options, signal, progress.counter('key')),
   );
   const details = await progress.during('Checking', () => task.review(groups.flat()));
-  const rows = [groups.flat(), task.missing ?? []].flat();
+  let rows = [groups.flat(), task.missing ?? []].flat();
   const listsAll = listsAllKeys(invocation);
   const preview = () => [task.heading, details, renderPreview(rows, { listsAll })].flat();
+  const report = async (pieces: readonly string[]) => {
+    if (!task.printsOnlyPatches) return print(pieces, context);
+    for (const text of pieces) terminal.err(text);
+  };
   if (!isDryRun) for (const text of preview()) terminal.err(text);
-  else if (!isJson) await print([...preview(), 'Dry run: nothing was changed.\n'], context);
-  const planned = rows.filter(isWritten);
-  if (!isDryRun && planned.length > 0)
-    await confirmAndWrite({ groups, options, asksAfter }, task, context);
-  const refused = rows.filter(({ verdict }) => verdict.action === 'refuse');
+  else if (!isJson) await report([...preview(), 'Dry run: nothing was changed.\n']);
+  const isRefused = ({ verdict }: KeyRow) => verdict.action === 'refuse';
+  const refusedBefore = new Set(rows.filter(isRefused).map(({ key }) => key));
+  if (!isDryRun && rows.some(isWritten)) {
+    groups = await confirmAndWrite({ groups, options, asksAfter }, task, context);
+    rows = [groups.flat(), task.missing ?? []].flat();
+  }
+  const refused = rows.filter(isRefused);
   const epilogue = reloadAdvice(groups.flat(), options) + (task.epilogue?.(groups.flat()) ?? '');
   if (isJson) {
     await print(renderJson({ ...task.fields, dryRun: isDryRun }, rows), context);
@@ -109,15 +123,27 @@ export async function applyKeys(task: KeyTask, context: KeyRun): Promise<number>
     return refused.length === 0 ? 0 : 1;
   }
   if (!isDryRun) {
-    terminal.err(renderRefusals(planned, 'not restored'));
-    const count = planned.filter(isWritten).length;
+    terminal.err(
+      renderRefusals(
+        refused.filter(({ key }) => !refusedBefore.has(key)),
+        'not restored',
+      ),
+    );
+    const count = rows.filter(isWritten).length;
     const skipped = `skipped ${rows.length - count - refused.length}`;
     const rest =
       refused.length > 0 ? `${skipped}, and refused ${refused.length}` : `and ${skipped}`;
-    terminal.out(`${task.summary(count)}, ${rest}.\n`);
+    await report([`${task.summary(count)}, ${rest}.\n`]);
     if (epilogue) terminal.err(epilogue);
   }
   if (refused.length === 0) return 0;
+  const patches = refused.flatMap((row) => patchOf(row) ?? []);
+  if (patches.length > 0)
+    terminal.err('Run these commands. Each fails if its fields have changed again:\n');
+  await print(
+    patches.map((command) => `${command}\n`),
+    context,
+  );
   throw incompleteError(refused, task, context);
 }
 
@@ -132,7 +158,26 @@ export function listsAllKeys(invocation: Invocation): boolean {
   return isOn('dry-run', invocation) || isVerbose(invocation);
 }
 
-function incompleteError(refused: readonly KeyRow[], task: KeyTask, context: KeyRun): E2dError {
+function patchesLeftError(patched: readonly KeyRow[], task: KeyTask, context: KeyRun): E2dError {
+  const isHidden = patched.some(({ patch }) => patch?.command === undefined);
+  const isWithheld = patched.some((row) => row.patch?.command && !patchOf(row));
+  const remedy = [
+    patched.some(patchOf) ? ['Run the commands above.'] : [],
+    isWithheld ? ['e2d prints a patch only after it has restored what the object needs.'] : [],
+    isHidden ? [`For the Secrets, run: ${pinnedCommand(task, context, ['--show-secrets'])}`] : [],
+  ];
+  return new E2dError(
+    `The undo is not finished: kubectl must patch ${countOf(patched.length, 'object')}.`,
+    {
+      code: 'E2D_KEYS_INCOMPLETE',
+      remedy: remedy.flat().join(' '),
+    },
+  );
+}
+
+function incompleteError(rows: readonly KeyRow[], task: KeyTask, context: KeyRun): E2dError {
+  const refused = rows.filter((row) => !needsPatch(row));
+  if (refused.length === 0) return patchesLeftError(rows, task, context);
   const reasons = new Set(refused.map(({ verdict }) => 'reason' in verdict && verdict.reason));
   const areAll = (reason: RefusalReason) => reasons.size === 1 && reasons.has(reason);
   const error = (remedy: string) =>
@@ -141,7 +186,8 @@ function incompleteError(refused: readonly KeyRow[], task: KeyTask, context: Key
       remedy,
     });
   if (areAll('conflict')) return error('Each refused key was changed again, and is left as it is.');
-  if (hasAmbiguous(refused)) return error('Follow the advice above for each key.');
+  if (hasAmbiguous(refused) || areAll('irreversible'))
+    return error('Follow the advice above for each key.');
   // --force also overrides other conflicts, so it is suggested only if no other was found.
   if (!areAll('encryption-key-unknown')) {
     // For an undo, the second deletion is a later change.
@@ -185,7 +231,7 @@ async function confirmAndWrite(
   { groups, options, asksAfter }: Plan,
   task: KeyTask,
   context: KeyRun,
-): Promise<void> {
+): Promise<readonly KeyGroup[]> {
   const { invocation, keys, signal, progress } = context;
   const commandWith = (flags: readonly string[]) =>
     hasAmbiguous(groups.flat()) ? null : pinnedCommand(task, context, flags);
@@ -199,8 +245,13 @@ async function confirmAndWrite(
       await refuseNewConflicts(groups.flat(), keys, options, signal, progress.counter('key'));
     });
   }
-  const write = () => putBack(groups, context, progress.counter('key'));
-  await progress.during('Restoring', write).catch((cause: unknown) => {
+  const write = async () => {
+    const reread = task.reread ?? (async () => task);
+    const complete = await cancelSweeps(groups, { options, reread }, context);
+    await putBack(complete, context, progress.counter('key'));
+    return complete;
+  };
+  return progress.during('Restoring', write).catch((cause: unknown) => {
     const what = signal.aborted ? 'was interrupted' : `failed: ${textOf(cause).replace(/\.$/, '')}`;
     const command = commandWith(discardsChanges(task, context) ? [] : ['--yes']);
     throw new E2dError(`The ${task.name} ${what}. Some keys may have been written.`, {

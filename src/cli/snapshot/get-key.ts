@@ -86,6 +86,10 @@ function notRestoredError({ verdict }: PlannedKey, invocation: Invocation): E2dE
     const remedy = 'Run "e2d undo", which brings a volume back together with its claim.';
     return new E2dError(message, { code: 'E2D_KEYS_INCOMPLETE', remedy });
   }
+  if (verdict.reason === 'version-missing') {
+    const remedy = 'Nothing was written.';
+    return new E2dError(message, { code: 'E2D_KEYS_INCOMPLETE', remedy });
+  }
   const remedy =
     verdict.reason === 'deleted-again'
       ? `Then run: ${commandLineWith('', invocation, ['output']).trimEnd()}`

@@ -1,7 +1,13 @@
 import { sanitize } from '../../base/errors/sanitize.ts';
 import { type KeyChange, maxPauseMs } from '../../cluster/restore-keys/deletion.ts';
+import { patchOf } from '../../cluster/restore-keys/existing-objects.ts';
 import { inBatches } from '../../cluster/restore-keys/in-batches.ts';
-import type { KeyRow, SkipReason, Verdict } from '../../cluster/restore-keys/key-plan.ts';
+import {
+  type KeyRow,
+  needsPatch,
+  type SkipReason,
+  type Verdict,
+} from '../../cluster/restore-keys/key-plan.ts';
 import type { KeySource } from '../../cluster/restore-keys/key-source.ts';
 import { printableKey } from '../../cluster/restore-keys/selector.ts';
 import { countOf } from '../output/amounts.ts';
@@ -38,7 +44,7 @@ export function renderPreview(
     return section('will skip', `: ${text}`, keys, listsAll);
   });
   const warned = groupByMessage(rows, ({ verdict, warnings }) =>
-    verdict.action === 'refuse' ? [] : warnings,
+    verdict.action === 'refuse' && !needsPatch({ verdict }) ? [] : warnings,
   );
   return [
     section('will create', '', withAction('create'), listsAll),
@@ -48,7 +54,11 @@ export function renderPreview(
     [...warned].flatMap(([text, keys]) =>
       section('warning', aboutEach(text, keys), keys, listsAll),
     ),
-    renderRefusals(rows, 'cannot restore'),
+    renderRefusals(rows.filter(needsPatch), 'needs a patch'),
+    renderRefusals(
+      rows.filter((row) => !needsPatch(row)),
+      'cannot restore',
+    ),
   ].flat();
 }
 
@@ -150,10 +160,11 @@ export function* renderJson(fields: object, rows: readonly KeyRow[]) {
   yield withoutKeys.slice(0, -']\n}'.length);
   let separator = '';
   for (const batch of inBatches(rows, rowsPerPiece)) {
-    const keys = batch.map(({ key, verdict, warnings }) => ({
-      ...keyAsJson(key),
-      ...verdict,
-      warnings,
+    const keys = batch.map((row) => ({
+      ...keyAsJson(row.key),
+      ...row.verdict,
+      command: patchOf(row),
+      warnings: row.warnings,
     }));
     yield separator + JSON.stringify({ keys }, null, 2).slice(start.length, -end.length);
     separator = ',';

@@ -76,7 +76,9 @@ export function describeAction(action: Action, root: string, detail = full): str
   const isMixed = namespaces.size > 0 && clusterScoped.size > 0 && detail.named > 1;
   return [
     parts.join(', '),
-    contents.size > 0 ? ` with ${countOf(contents.size, 'object')}` : '',
+    contents.size > 0
+      ? `${writes.some(isDeletion) ? ' with' : ', which deleted'} ${countOf(contents.size, 'object')}`
+      : '',
     namespaces.size > 0 ? ` in ${nameSome([...namespaces], detail)}` : '',
     isMixed ? `; ${clusterScoped.size} cluster-scoped` : '',
   ].join('');

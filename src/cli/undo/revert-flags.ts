@@ -5,8 +5,13 @@ import { includeExpiredFlag } from '../snapshot/selector-flags.ts';
 /** The flags that need an ID or a period. */
 export const revertFlags = {
   diff: option(toggle, { help: 'show how each value will change' }),
-  'show-secrets': option(toggle, { help: 'show the data of Secrets in the output of --diff' }),
-  overwrite: option(toggle, { help: 'also revert keys that were changed again since' }),
+  'show-secrets': option(toggle, { help: 'show the data of Secrets in --diff and in patches' }),
+  patches: option(toggle, {
+    help: 'print only the kubectl patches that are left to run on standard output',
+  }),
+  overwrite: option(toggle, {
+    help: 'also revert keys that were changed again since, and discard those changes',
+  }),
   'delete-created': option(toggle, {
     help: 'delete the keys that the action created, unless they have changed or belong to Kubernetes',
   }),

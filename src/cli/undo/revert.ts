@@ -1,5 +1,6 @@
 import { maxOperations } from '../../adapters/etcd/client/raw-keys.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { valueToWrite } from '../../cluster/restore-keys/existing-objects.ts';
 import { inBatches } from '../../cluster/restore-keys/in-batches.ts';
 import { isWritten, type PlannedKey } from '../../cluster/restore-keys/key-plan.ts';
 import { printableKey, type Selector } from '../../cluster/restore-keys/selector.ts';
@@ -75,13 +76,24 @@ export async function revert(
   const task: KeyTask = {
     name: 'undo',
     values,
-    options: { selector, outcomes, deletesCreated: isOn('delete-created', invocation) },
+    options: {
+      selector,
+      outcomes,
+      deletesCreated: isOn('delete-created', invocation),
+      showsSecrets: isOn('show-secrets', invocation),
+    },
+    printsOnlyPatches: isOn('patches', invocation),
     heading: (actions.length > 0 ? headings : names).map((text) => line('undo', text)).join(''),
     fields: { id: name, firstRevision: first, lastRevision: last, routineWrites: routine.json },
     pinned: { args: [...names, ...invocation.args], flags: [] },
     async review(keys) {
       const diffs = isOn('diff', invocation) ? await renderDiffs(keys, context) : [];
       return [...diffs, ...routine.render(listsAllKeys(invocation))];
+    },
+    async reread(cancelled) {
+      const waitMs = commandFlag('wait', invocation) as number;
+      const backup = await awaitLaterChanges(selector, waitMs, context);
+      return readUndoSource({ writes, endMs: Infinity }, selector, backup, cancelled);
     },
     summary: (count) => `Reverted ${countOf(count, 'key')}`,
     epilogue: (keys) => describeWayBack(keys, given, invocation),
@@ -126,8 +138,12 @@ async function renderDiffs(planned: readonly PlannedKey[], { keys, invocation }:
   const diffs: string[] = [];
   for (const batch of inBatches(shown, maxOperations)) {
     const live = await keys.read(batch.map(({ key }) => key));
-    for (const { key, stored, verdict } of batch) {
-      const after = verdict.action === 'delete' ? undefined : stored.value;
+    for (const one of batch) {
+      const { key, stored, verdict } = one;
+      const after =
+        verdict.action === 'delete'
+          ? undefined
+          : ((await valueToWrite(one, live.get(key))) ?? stored.value);
       const lines = await renderYamlDiff({ before: live.get(key)?.value, after }, options);
       const note = verdict.action === 'refuse' ? '  (conflict, not written)' : '';
       diffs.push(`${[printableKey(key) + note, ...lines].join('\n    ')}\n`);

@@ -64,8 +64,7 @@ function checkUsage(invocation: Invocation, isRevert: boolean): void {
     const problem = isRevert ? 'is only for the list' : 'needs an ID, or a period such as 10m..5m';
     throw usageError(`--${misplaced.option} ${problem}.`, invocation);
   }
-  if (isOn('show-secrets', invocation) && !isOn('diff', invocation))
-    throw usageError('--show-secrets requires --diff.', invocation);
-  if (isOn('diff', invocation) && isOn('json', invocation))
-    throw usageError('--diff cannot be combined with --json.', invocation);
+  const asText = ['diff', 'patches'].find((flag) => isOn(flag, invocation));
+  if (asText !== undefined && isOn('json', invocation))
+    throw usageError(`--${asText} cannot be combined with --json.`, invocation);
 }

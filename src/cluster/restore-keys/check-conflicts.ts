@@ -1,4 +1,5 @@
 import type { RawKeys } from '../../adapters/etcd/client/raw-keys.ts';
+import { decodeExactly } from '../../adapters/kubernetes/decode.ts';
 import {
   describeFinalizers,
   type InspectedValue,
@@ -7,14 +8,20 @@ import {
   isMarkedForDeletion,
   type ObjectSummary,
 } from '../../adapters/kubernetes/object-summary.ts';
+import { versionsOf } from '../../adapters/kubernetes/one-way-edits.ts';
 import { resources } from '../../adapters/kubernetes/resources.ts';
 import {
   namespaceKey,
   type ObjectKey,
   parseObjectKey,
 } from '../../adapters/kubernetes/storage-key.ts';
-import { isDefaultAccount, undoRules } from '../../adapters/kubernetes/undo-rules.ts';
 import {
+  definitionKey,
+  isDefaultAccount,
+  undoRules,
+} from '../../adapters/kubernetes/undo-rules.ts';
+import {
+  addNeed,
   addWarning,
   cancelsDeletion,
   isWritten,
@@ -31,6 +38,8 @@ interface Check extends RestoreOptions {
   readonly root: string;
   /** Reads a key from the running cluster, once. */
   liveValue(key: string): Promise<InspectedValue | undefined>;
+  /** The versions of each definition after the restore, by its key. Null if it is encrypted. */
+  readonly versions: Map<string, readonly unknown[] | null>;
 }
 
 type PlannedObject = ObjectKey & { readonly planned: PlannedKey };
@@ -58,7 +67,7 @@ export async function checkConflicts(
   const written = keys.filter(
     (plannedKey) => isKubernetesValue(plannedKey.stored) && isWritten(plannedKey),
   );
-  const check = { ...options, planned, cluster, root, liveValue };
+  const check = { ...options, planned, cluster, root, liveValue, versions: new Map() };
   const objects = () =>
     written.filter(isWritten).flatMap((plannedKey) => {
       const parsed = parseObjectKey(plannedKey.key, root);
@@ -181,7 +190,7 @@ async function checkNamespace(object: PlannedObject, check: Check): Promise<void
   }
   const [live, ofNamespace] = [await check.liveValue(key), check.planned.get(key)];
   if (ofNamespace !== undefined && cancelsDeletion(ofNamespace)) {
-    if (ofNamespace !== planned) planned.needs = ofNamespace;
+    if (ofNamespace !== planned) addNeed(planned, ofNamespace);
     if (isDefaultAccount(object) && planned.live === undefined) {
       planned.verdict = { action: 'skip', reason: 'recreated' };
       addWarning(planned, accountWarning);
@@ -285,13 +294,29 @@ async function checkClaim(claim: PlannedObject, check: Check): Promise<void> {
 }
 
 async function checkDefinition({ resource, planned }: PlannedObject, check: Check): Promise<void> {
-  const [group = '', plural] = resource.split('/');
-  if (!group.includes('.') || /^api(extensions|registration)\.k8s\.io$/.test(group)) return;
-  const key = `${check.root}/${resources.definitions}/${plural}.${group}`;
+  const key = definitionKey(resource, check.root);
+  if (key === undefined) return;
+  const name = `CustomResourceDefinition ${key.split('/').at(-1)}`;
   const definition = await valueAfterRestore(key, check);
-  if (definition !== undefined && !isMarkedForDeletion(definition)) return;
-  addWarning(
-    planned,
-    `Kubernetes serves it only after you install the CustomResourceDefinition ${plural}.${group}.`,
-  );
+  if (definition === undefined || isMarkedForDeletion(definition))
+    addWarning(planned, `Kubernetes serves it only after you install the ${name}.`);
+  // S39: one object in a version that its definition lacks makes every list of its kind fail.
+  const version = planned.stored.object?.apiVersion.split('/').at(-1);
+  const versions = await versionsAfterRestore(key, check);
+  if (version === undefined || versions === null || versions.includes(version)) return;
+  const message =
+    `It is stored in version ${version}, which the ${name} lacks, so its kind could no longer be ` +
+    'listed. Read it with "e2d snapshot get-key KEY --yaml", and apply it in a current version.';
+  refuseUnlessForced(planned, { reason: 'version-missing', message }, check);
+}
+
+async function versionsAfterRestore(key: string, { planned, cluster, versions }: Check) {
+  if (!versions.has(key)) {
+    const ofPlan = planned.get(key);
+    const isRestored = ofPlan !== undefined && isWritten(ofPlan) && ofPlan.patch === undefined;
+    const source = isRestored ? ofPlan.stored : (await cluster.read([key])).get(key);
+    const definition = source && (await decodeExactly(source.value));
+    versions.set(key, definition ? versionsOf(definition) : null);
+  }
+  return versions.get(key) ?? null;
 }

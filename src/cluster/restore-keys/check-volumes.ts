@@ -6,6 +6,7 @@ import {
 } from '../../adapters/kubernetes/object-summary.ts';
 import { resources } from '../../adapters/kubernetes/resources.ts';
 import {
+  addNeed,
   isWritten,
   type PlannedKey,
   type RestoreOptions,
@@ -45,7 +46,7 @@ export async function checkVolumes(
       );
       continue;
     }
-    if (claim !== undefined && isWritten(claim)) volume.needs = claim;
+    if (claim !== undefined && isWritten(claim)) addNeed(volume, claim);
     // The controller looks for the claim of a released volume only in its cache, which lags.
     if (!['Released', 'Failed'].includes(object?.status?.phase ?? '')) continue;
     refuse(releasedMessage);

@@ -34,6 +34,10 @@ export type RefusalReason =
   | 'ambiguous'
   | 'changed'
   | 'conflict'
+  | 'needs-patch'
+  | 'irreversible'
+  | 'version-missing'
+  | 'dependent-missing'
   | 'lease-expired'
   | 'rejected'
   | 'deleted-again';
@@ -47,6 +51,12 @@ export type Verdict =
       readonly message: string;
       readonly laterChange?: LaterChange | undefined;
     };
+
+export const changedSincePreview: Verdict = {
+  action: 'refuse',
+  reason: 'changed',
+  message: 'Another client changed it after the preview. Its change was kept.',
+};
 
 /** The last change to a key that does not belong to the action which is undone. */
 export interface LaterChange {
@@ -67,6 +77,18 @@ export interface Outcome {
   /** Kubernetes deleted it in response to the action. */
   readonly isDependent: boolean;
   readonly laterChange: LaterChange | undefined;
+  /** What the action did to an object, in order. Writes of others lie between two of them. */
+  readonly edits?: readonly Edit[] | undefined;
+  /** The keys that Kubernetes deleted because the action edited this object. */
+  readonly effects?: readonly string[] | undefined;
+  /** It is among the `effects` of another key. */
+  readonly isEffect?: boolean;
+}
+
+export interface Edit {
+  readonly before: StoredValue;
+  /** After a deletion, this is the first version of the object that took the name, if any. */
+  after?: StoredValue | undefined;
 }
 
 export interface LiveSummary extends Pick<LiveValue, 'modRevision'>, InspectedValue {
@@ -77,13 +99,24 @@ export interface LiveSummary extends Pick<LiveValue, 'modRevision'>, InspectedVa
 export interface PlannedKey {
   /** In latin1. */
   readonly key: string;
-  readonly stored: StoredValue;
+  /** For an object that exists, its summary describes the result, which has the live status. */
+  stored: StoredValue;
   /** Without its value, because a restore can find millions of keys in the cluster. */
-  readonly live: LiveSummary | undefined;
+  live: LiveSummary | undefined;
   /** The lease to attach the key to. */
   readonly leaseId?: string | undefined;
-  /** The key without which this one must not be written. It comes earlier in the order. */
-  needs?: PlannedKey;
+  /** The keys without which this one must not be written. They come earlier in the order. */
+  needs?: PlannedKey[];
+  /** Set if the write keeps the live status. It then depends only on this digest of the content. */
+  liveDigest?: string;
+  /** Set if the API server must make the change. A Secret has no command unless that is asked for. */
+  patch?: {
+    readonly message: string;
+    readonly command: string | undefined;
+    readonly laterChange: LaterChange | undefined;
+  };
+  /** The names of the claims that the additional pods of a StatefulSet will mount. */
+  mounts?: readonly string[];
   /** Later checks and the write can change it. */
   verdict: Verdict;
   /** The revision at which the restore wrote it. */
@@ -98,7 +131,7 @@ export type KeyGroup = PlannedKey | readonly PlannedKey[];
 export type OnProgress = (doneKeys: number, totalKeys: number) => void;
 
 /** What a command shows about a key. */
-export type KeyRow = Pick<PlannedKey, 'key' | 'verdict' | 'warnings'>;
+export type KeyRow = Pick<PlannedKey, 'key' | 'verdict' | 'warnings' | 'patch' | 'needs'>;
 
 export interface RestoreOptions {
   readonly selector: Selector;
@@ -111,6 +144,7 @@ export interface RestoreOptions {
   /** For an undo. A key that is still as the action left it is written without `overwrite`. */
   readonly outcomes?: ReadonlyMap<string, Outcome>;
   readonly deletesCreated?: boolean;
+  readonly showsSecrets?: boolean;
   /** The restore point and its name for `--at`, if e2d chose it because a deletion began there. */
   readonly chosenPoint?: { readonly revision: number; readonly name: string } | undefined;
 }
@@ -118,6 +152,10 @@ export interface RestoreOptions {
 /** Tells whether the restore will write or delete this key. */
 export function isWritten({ verdict }: Pick<PlannedKey, 'verdict'>): boolean {
   return verdict.action !== 'skip' && verdict.action !== 'refuse';
+}
+
+export function needsPatch({ verdict }: Pick<PlannedKey, 'verdict'>): boolean {
+  return verdict.action === 'refuse' && verdict.reason === 'needs-patch';
 }
 
 /** Tells whether the restore will replace an object that Kubernetes is deleting. */
@@ -134,12 +172,20 @@ export function addWarning(planned: PlannedKey, warning: string): void {
   planned.warnings = [...planned.warnings, warning];
 }
 
+export function addNeed(planned: PlannedKey, needed: PlannedKey): void {
+  planned.needs ??= [];
+  planned.needs.push(needed);
+}
+
 /** Refuses a key because of a conflict, unless the operator forces the restore. */
 export function refuseUnlessForced(
   planned: PlannedKey,
   { reason, message }: { readonly reason: RefusalReason; readonly message: string },
-  { force, neverForced = [] }: RestoreOptions,
+  { force, neverForced = [], outcomes }: RestoreOptions,
 ): void {
-  if (force && !neverForced.includes(reason)) addWarning(planned, message);
+  // To force an edit back must not leave its pods with a claim that has no volume.
+  const isVolumeLost = reason === 'claim-missing' || reason === 'volume-in-use';
+  const isForced = force && !(isVolumeLost && outcomes?.get(planned.key)?.isEffect);
+  if (isForced && !neverForced.includes(reason)) addWarning(planned, message);
   else if (isWritten(planned)) planned.verdict = { action: 'refuse', reason, message };
 }

@@ -1,6 +1,18 @@
-import { ownersOf } from '../../adapters/kubernetes/object-summary.ts';
+import type { RawKeys } from '../../adapters/etcd/client/raw-keys.ts';
+import {
+  type InspectedValue,
+  isKubernetesValue,
+  isMarkedForDeletion,
+  type Owner,
+  ownersOf,
+} from '../../adapters/kubernetes/object-summary.ts';
 import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
-import { isPrerequisite, restoreRank } from '../../adapters/kubernetes/undo-rules.ts';
+import {
+  isCondemnedClaim,
+  isPrerequisite,
+  isReplaceable,
+  restoreRank,
+} from '../../adapters/kubernetes/undo-rules.ts';
 import {
   addWarning,
   isWritten,
@@ -10,6 +22,8 @@ import {
   refuseUnlessForced,
   valueAfter,
 } from './key-plan.ts';
+import { skip } from './key-verdict.ts';
+import { LiveOwners } from './live-owners.ts';
 import type { StoredValue } from './stored-values.ts';
 
 type ByUid = ReadonlyMap<string | undefined, PlannedKey>;
@@ -18,9 +32,11 @@ type ByUid = ReadonlyMap<string | undefined, PlannedKey>;
  * Orders keys for writing, and leaves out objects whose owners will not exist. Kubernetes' garbage
  * collector deletes an object that appears before its owner, and a controller replaces an object
  * that appears long after its owner. So owners come first, in one group with their dependents.
+ * Only an owner whose edit has deleted some objects follows those.
  */
 export function groupByOwner(
   keys: readonly PlannedKey[],
+  others: OtherOwners,
   options: RestoreOptions,
 ): readonly KeyGroup[] {
   const { root } = options.selector;
@@ -29,15 +45,23 @@ export function groupByOwner(
     objects.map((planned) => [planned.stored.object?.metadata.uid, planned]),
   );
   const encrypted = encryptedByName(keys, root);
+  const byKey = new Map(
+    keys.filter(({ key }) => options.outcomes?.get(key)?.isEffect).map((one) => [one.key, one]),
+  );
+  const effectsOf = ({ key }: PlannedKey) =>
+    (options.outcomes?.get(key)?.effects ?? []).flatMap((effect) => byKey.get(effect) ?? []);
   const dependents = new Map<PlannedKey, PlannedKey[]>();
   const waitingFor = new Map<PlannedKey, number>();
   const ordered = inRestoreOrder(keys, root);
   for (const planned of ordered) {
     const namespace = parseObjectKey(planned.key, root)?.namespace;
-    const owners = ownersOf(planned.stored).flatMap(
-      ({ uid, name }) =>
-        byUid.get(uid) ?? encrypted.get(`${namespace}/${name}`) ?? encrypted.get(name) ?? [],
-    );
+    const owners = ownersOf(planned.stored)
+      .flatMap(
+        ({ uid, name }) =>
+          byUid.get(uid) ?? encrypted.get(`${namespace}/${name}`) ?? encrypted.get(name) ?? [],
+      )
+      .filter((owner) => !followsDependents(owner, options))
+      .concat(effectsOf(planned));
     // A volume is written with its claim, like a dependent.
     const claimUid = planned.stored.object?.spec?.claimRef?.uid;
     const claim = claimUid === undefined ? undefined : byUid.get(claimUid);
@@ -52,7 +76,7 @@ export function groupByOwner(
     const group = [first];
     waitingFor.delete(first);
     for (const member of group) {
-      if (isWritten(member)) checkOwners(member, byUid, options);
+      if (isWritten(member)) checkOwners(member, byUid, others, options);
       for (const dependent of dependents.get(member) ?? []) {
         const count = waitingFor.get(dependent);
         if (count === 1) {
@@ -74,6 +98,14 @@ export function groupByOwner(
     if (hasOwner && isWritten(owner) && hasDependent) addWarning(owner, chainWarning);
   }
   return groups;
+}
+
+/** Such an owner exists already, so its dependents need not wait for it. */
+function followsDependents(
+  { key, mounts, live }: PlannedKey,
+  { outcomes }: RestoreOptions,
+): boolean {
+  return live !== undefined && (mounts ?? outcomes?.get(key)?.effects) !== undefined;
 }
 
 export const restartSteps =
@@ -126,26 +158,84 @@ function encryptedByName(keys: readonly PlannedKey[], root: string) {
   return byName;
 }
 
-function checkOwners(planned: PlannedKey, byUid: ByUid, options: RestoreOptions): void {
+/** The owners that are not in the plan, by `ownerId`: what will have each one's name, if anything. */
+type OtherOwners = ReadonlyMap<string, InspectedValue | undefined>;
+
+function ownerId({ uid }: Owner, { key }: PlannedKey, { selector }: RestoreOptions): string {
+  return `${parseObjectKey(key, selector.root)?.namespace} ${uid}`;
+}
+
+/** Looks up the owners that the written objects name. It leaves out those of an unknown kind. */
+export async function findOwners(
+  keys: readonly PlannedKey[],
+  cluster: Pick<RawKeys, 'read'>,
+  options: RestoreOptions,
+): Promise<OtherOwners> {
+  const live = new LiveOwners(cluster, options.selector.root);
+  const objects = new Map(
+    keys.filter(({ stored }) => isKubernetesValue(stored)).map((one) => [one.key, one]),
+  );
+  const found = new Map<string, InspectedValue | undefined>();
+  for (const planned of objects.values()) {
+    for (const owner of isWritten(planned) ? ownersOf(planned.stored) : []) {
+      const id = ownerId(owner, planned, options);
+      for (const key of await live.keysOf(owner, planned.key)) {
+        if (found.get(id) !== undefined) break;
+        const ofPlan = objects.get(key);
+        found.set(id, ofPlan ? valueAfter(ofPlan) : await live.read(key));
+      }
+    }
+  }
+  return found;
+}
+
+/** S39: the garbage collector deletes an object that has owners, if none of them exists. */
+function checkOwners(
+  planned: PlannedKey,
+  byUid: ByUid,
+  others: OtherOwners,
+  options: RestoreOptions,
+): void {
   const references = ownersOf(planned.stored);
-  const owners = references.flatMap(({ uid }) => byUid.get(uid) ?? []);
-  const willExist = (owner: PlannedKey) =>
-    valueAfter(owner)?.object?.metadata.uid === owner.stored.object?.metadata.uid;
-  if (references.length === 0 || owners.some(willExist)) return;
+  const fateOf = (reference: Owner) => {
+    const [ofPlan, id] = [byUid.get(reference.uid), ownerId(reference, planned, options)];
+    const value = ofPlan ? valueAfter(ofPlan) : others.get(id);
+    if (ofPlan === undefined && (!others.has(id) || (value && !value.object))) return 'unknown';
+    if (value === undefined || isMarkedForDeletion(value)) return 'gone';
+    return value.object?.metadata.uid === reference.uid ? 'exists' : 'replaced';
+  };
+  const fates = references.map(fateOf);
+  if (references.length === 0 || fates.includes('exists')) return;
   const names = references.map(({ kind, name }) => `${kind} ${name}`).join(', ');
-  const [{ verdict } = planned] = owners;
-  if (owners.length < references.length) {
+  const { root, isExplicit } = options.selector;
+  const { key, stored } = planned;
+  const refuse = (message: string) =>
+    refuseUnlessForced(planned, { reason: 'owner-missing', message }, options);
+  const [{ verdict } = planned] = references.flatMap(({ uid }) => byUid.get(uid) ?? []);
+  const isOwnerSkipped =
+    verdict.action === 'skip' && ['recreated', 'terminating'].includes(verdict.reason);
+  if (fates.includes('unknown')) {
     addWarning(
       planned,
-      `Its owner ${names} was not checked, because it is encrypted or not selected. Kubernetes ` +
-        'deletes this object again if the owner is gone.',
+      `Its owner ${names} was not checked, because it is encrypted or of an unknown kind. ` +
+        'Kubernetes deletes this object again if the owner is gone.',
     );
-  } else if (verdict.action === 'skip' && ['recreated', 'terminating'].includes(verdict.reason)) {
+  } else if (isOwnerSkipped && !isCondemnedClaim(key, root, stored.object)) {
     planned.verdict = verdict;
+  } else if (!fates.includes('replaced')) {
+    refuse(
+      `Its owner ${names} does not exist, so Kubernetes would delete it again. Restore the owner ` +
+        `too. If an edit caused this, undo that edit instead. Its last change was at revision ${stored.modRevision}.`,
+    );
+  } else if (
+    !isExplicit(key) &&
+    isReplaceable(parseObjectKey(key, root)?.resource ?? '', stored.object)
+  ) {
+    planned.verdict = skip('recreated');
   } else {
-    const message =
-      `Its owner ${names} is not restored, or was replaced by a new object. Kubernetes would ` +
-      'delete it again. Restore the owner too, with --overwrite if it was replaced.';
-    refuseUnlessForced(planned, { reason: 'owner-missing', message }, options);
+    refuse(
+      `Its owner ${names} was replaced by a new object, so Kubernetes would delete it again. Read ` +
+        'it with "e2d snapshot get-key KEY --yaml", and apply it without its ownerReferences.',
+    );
   }
 }

@@ -11,11 +11,15 @@ import {
 import { isRecreated } from '../../adapters/kubernetes/undo-rules.ts';
 import { inParallel } from '../../base/clock/in-parallel.ts';
 import { checkConflicts } from './check-conflicts.ts';
+import { checkDependents } from './check-dependents.ts';
 import { checkVolumes } from './check-volumes.ts';
+import { Definitions } from './definitions.ts';
+import { planExistingObject, withholdPatches } from './existing-objects.ts';
 import { inBatches } from './in-batches.ts';
 import {
   addWarning,
   cancelsDeletion,
+  changedSincePreview,
   isWritten,
   type KeyGroup,
   type LiveSummary,
@@ -24,7 +28,7 @@ import {
   type RestoreOptions,
 } from './key-plan.ts';
 import { discardsChange, skip, verdictOf } from './key-verdict.ts';
-import { groupByOwner } from './owners.ts';
+import { findOwners, groupByOwner } from './owners.ts';
 import { isReserved } from './selector.ts';
 import type { StoredValue } from './stored-values.ts';
 
@@ -50,6 +54,7 @@ export async function planKeys(
   const hasLease = new Map<string | undefined, boolean>();
   const planned: PlannedKey[] = [];
   const noWarnings: readonly string[] = [];
+  const definitions = new Definitions(cluster, options.selector.root);
   for (const batch of inBatches(values, maxOperations)) {
     const keys = batch.map(([key]) => key);
     const liveValues = await cluster.read(keys.filter((key) => !isOffLimits(key)));
@@ -68,16 +73,29 @@ export async function planKeys(
         reason === null
           ? await verdictOf({ key, stored, live, leaseId }, found, options)
           : skip(reason);
-      const discards = isWritten({ verdict }) && (await discardsChange(key, found, options));
-      const warnings = discards ? discardWarnings : noWarnings;
       // An object that has all its fields from the start is smaller.
-      planned.push({ key, stored, live, leaseId, verdict, writtenAt: undefined, warnings });
+      const one = {
+        key,
+        stored,
+        live,
+        leaseId,
+        verdict,
+        writtenAt: undefined,
+        warnings: noWarnings,
+      };
+      if (found !== undefined) await planExistingObject(one, found, definitions, options);
+      if (isWritten(one) && (await discardsChange(key, found, options)))
+        one.warnings =
+          one.warnings === noWarnings ? discardWarnings : discardWarnings.concat(one.warnings);
+      planned.push(one);
     }
     onProgress?.(planned.length, values.size);
   }
   await checkConflicts(planned, cluster, options);
-  const groups = groupByOwner(planned, options);
+  const groups = groupByOwner(planned, await findOwners(planned, cluster, options), options);
   await checkVolumes(planned, cluster, options);
+  await checkDependents(planned, cluster, options);
+  withholdPatches(planned);
   for (const one of planned) {
     const isPut = isWritten(one) && one.verdict.action !== 'delete';
     if (isPut && one.leaseId !== one.stored.leaseId) addWarning(one, permanentWarning);
@@ -112,7 +130,8 @@ export async function refuseNewConflicts(
     const verdicts = new Map(groups.flat().map(({ key, verdict }) => [key, verdict]));
     for (const planned of batch) {
       const verdict = verdicts.get(planned.key);
-      if (verdict?.action === 'refuse') planned.verdict = verdict;
+      if (verdict?.action === 'refuse')
+        planned.verdict = verdict.reason === 'needs-patch' ? changedSincePreview : verdict;
     }
     done += batch.length;
   };

@@ -18,7 +18,12 @@ const putOptions = {
   includeExpired: true,
   includeReserved: true,
   force: true,
-  neverForced: ['encryption-key-unknown', 'namespace-terminating', 'claim-missing'],
+  neverForced: [
+    'encryption-key-unknown',
+    'namespace-terminating',
+    'claim-missing',
+    'version-missing',
+  ],
 } as const;
 
 /** Plans the write of `get-key --put`. The request must select only the key `name`. */

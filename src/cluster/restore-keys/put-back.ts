@@ -1,5 +1,6 @@
 import { EtcdError } from '../../adapters/etcd/client/etcd-error.ts';
 import {
+  type ConditionalPut,
   isTooLarge,
   type LiveValue,
   maxOperations,
@@ -11,13 +12,13 @@ import {
   isMarkedForDeletion,
   ownersOf,
 } from '../../adapters/kubernetes/object-summary.ts';
-import { isSwept, undoRules } from '../../adapters/kubernetes/undo-rules.ts';
 import { systemClock } from '../../base/clock/clock.ts';
 import { pause } from '../../base/clock/pause.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
+import { valueToWrite } from './existing-objects.ts';
 import {
   addWarning,
-  cancelsDeletion,
+  changedSincePreview,
   isWritten,
   type KeyGroup,
   type OnProgress,
@@ -43,7 +44,6 @@ export async function putBack(
   context: Context,
   onProgress?: OnProgress,
 ): Promise<void> {
-  await cancelSweeps(groups, context);
   await writeKeys(groups, context.keys, onProgress);
   const objects = groups
     .flat()
@@ -57,22 +57,6 @@ export async function putBack(
         `${textOf(error).replace(/\.$/, '')}. Check them with kubectl.`,
     );
   });
-}
-
-/**
- * A controller that empties a namespace or a definition notices a cancellation only between two
- * passes. The pass that is under way would delete the restored contents again.
- */
-async function cancelSweeps(groups: readonly KeyGroup[], context: Context): Promise<void> {
-  const swept = groups.flat().filter((one) => cancelsDeletion(one) && isSwept(one.key));
-  if (swept.length === 0) return;
-  await writeKeys(swept, context.keys);
-  context.inform('Waiting for Kubernetes to notice that the deletion is cancelled.');
-  await pause(undoRules.sweep.passMs, systemClock, context.signal);
-  context.warn(
-    'Objects that Kubernetes deleted after the preview are not restored. To check for them, run ' +
-      'this command again with --dry-run, and look at the list of "e2d undo".',
-  );
 }
 
 /** Reads the objects until a check finds no new loss, because a deletion spreads to dependents. */
@@ -120,7 +104,7 @@ function reportLoss(planned: PlannedKey, fate: 'deleted' | 'replaced', { warn }:
   planned.verdict = { action: 'refuse', reason: 'deleted-again', message };
 }
 
-type Cluster = Pick<RawKeys, 'putAll'>;
+type Cluster = Pick<RawKeys, 'read' | 'putAll'>;
 
 /** etcd accepts requests of 1.5 MiB by default. */
 const maxBatchBytes = 1024 * 1024;
@@ -167,8 +151,9 @@ function fitsInRequest(count: number, bytes: number): boolean {
 async function writeBatch(keys: readonly PlannedKey[], cluster: Cluster): Promise<void> {
   for (const planned of keys) {
     // S39: a volume that arrives without its claim is destroyed.
-    if (planned.needs === undefined || isWritten(planned.needs)) continue;
-    const message = `It needs ${printableKey(planned.needs.key)}, which was not written.`;
+    const missing = planned.needs?.find((needed) => !isWritten(needed));
+    if (missing === undefined) continue;
+    const message = `It needs ${printableKey(missing.key)}, which was not written.`;
     planned.verdict = { action: 'refuse', reason: 'changed', message };
   }
   const batch = keys.filter(isWritten);
@@ -186,19 +171,40 @@ async function writeBatch(keys: readonly PlannedKey[], cluster: Cluster): Promis
   await writeBatch(batch.slice(batch.length >> 1), cluster);
 }
 
+/** A controller can update a status between e2d's read of it and the write. */
+const maxAttempts = 5;
+
+/** Returns null if an object has changed in more than its status. */
+async function putsOf(batch: readonly PlannedKey[], fresh?: ReadonlyMap<string, LiveValue>) {
+  const puts: ConditionalPut[] = [];
+  for (const planned of batch) {
+    const { key, live, leaseId, verdict } = planned;
+    const found = fresh?.get(key);
+    const value = verdict.action === 'delete' ? null : await valueToWrite(planned, found);
+    if (value === null && verdict.action !== 'delete') return null;
+    const modRevision = (found ?? live)?.modRevision ?? '0';
+    puts.push({ key, value, modRevision, ...(leaseId && { leaseId }) });
+  }
+  return puts;
+}
+
 async function tryWrite(batch: readonly PlannedKey[], cluster: Cluster): Promise<Verdict | null> {
-  const puts = batch.map(({ key, stored, live, leaseId, verdict }) => {
-    const value = verdict.action === 'delete' ? null : stored.value;
-    return { key, value, modRevision: live?.modRevision ?? '0', ...(leaseId && { leaseId }) };
-  });
+  const withStatus = batch
+    .filter(({ liveDigest }) => liveDigest !== undefined)
+    .map(({ key }) => key);
   try {
-    const revision = await cluster.putAll(puts);
-    if (revision !== null) {
+    for (let attempts = withStatus.length > 0 ? maxAttempts : 1; attempts > 0; attempts--) {
+      const puts = await putsOf(
+        batch,
+        withStatus.length > 0 ? await cluster.read(withStatus) : undefined,
+      );
+      if (puts === null) break;
+      const revision = await cluster.putAll(puts);
+      if (revision === null) continue;
       for (const planned of batch) planned.writtenAt = revision;
       return null;
     }
-    const message = 'Another client changed it after the preview. Its change was kept.';
-    return { action: 'refuse', reason: 'changed', message };
+    return changedSincePreview;
   } catch (error) {
     if (isTooLarge(error)) {
       const message = `etcd rejected it: ${textOf(error)}.`;

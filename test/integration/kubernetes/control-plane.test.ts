@@ -21,10 +21,13 @@ import { LoopbackBlock } from '../../support/loopback.ts';
 import { identityOf, waitForNewLineage } from '../../support/recovery.ts';
 import { TestNode } from '../../support/test-node.ts';
 import { longTimeoutFlags } from '../../support/total-loss.ts';
+import { kinds } from './accident-kinds.ts';
 import { undoAccidents } from './accidents.ts';
 import { recoverNamespace } from './namespace-recovery.ts';
 import { useObjectNames } from './object-names.ts';
 import { recoverOwnerChains, storageFlags } from './owner-chains.ts';
+import { undoRandomAccidents, undoSeeds } from './random-accidents.ts';
+import { undoAfterReactions } from './reactions.ts';
 import { shippedManifests } from './shipped-manifests.ts';
 
 /** The tests share one control plane. Each uses its own names, and leaves etcd healthy. */
@@ -133,6 +136,15 @@ describe.skipIf(!hasKubernetes)('a running control plane', () => {
   );
 
   test('has its objects read and restored by the names of kubectl', () => useObjectNames(plane));
+
+  test('has mistakes undone to which it has reacted', () => undoAfterReactions(plane));
+
+  const seeds = undoSeeds(kinds.map((_, seed) => seed));
+  test(
+    'has random accidents undone',
+    () => undoRandomAccidents(plane, seeds),
+    600_000 + seeds.length * 10_000,
+  );
 
   test('has kept the restored namespace meanwhile', () => expectNamespaceKept());
 

@@ -7,6 +7,10 @@ import { firstEncryptionFlags, refuseUnreadableObjects } from './changed-encrypt
 import { explainUsage } from './explain-usage.ts';
 import { findWriters } from './likely-writers.ts';
 import { recoverNamespace } from './namespace-recovery.ts';
+import { undoRandomAccidents, undoSeeds } from './random-accidents.ts';
+
+/** These choose Secrets, which the other control plane encrypts. */
+const seeds = undoSeeds([0, 13, 26, 39, 52, 65]);
 
 test.skipIf(!hasKubernetes)(
   'a control plane on plain etcd gets a deleted namespace back from e2d backup, and its usage explained',
@@ -18,10 +22,11 @@ test.skipIf(!hasKubernetes)(
     await findWriters(plane);
     await explainUsage(plane);
     await warnsOfSecrets(plane);
+    await undoRandomAccidents(plane, seeds, { encryptsSecrets: false });
     await expectNamespaceKept();
     await refuseUnreadableObjects(plane);
   },
-  600_000,
+  600_000 + seeds.length * 10_000,
 );
 
 async function warnsOfSecrets({ etcdFlags }: ControlPlane): Promise<void> {

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { testCacheHome } from '../isolation.ts';
 
-type Binary = 'kube-apiserver' | 'kube-controller-manager' | 'kubeadm';
+type Binary = 'kube-apiserver' | 'kube-controller-manager' | 'kubeadm' | 'kubectl';
 
 /** Returns the path of a pinned binary. PATH is ignored, because it may have another version. */
 export function kubernetesBinary(name: Binary): string {

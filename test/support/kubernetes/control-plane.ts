@@ -23,6 +23,7 @@ const controllers = [
   'daemonset-controller',
   'deployment-controller',
   'replicaset-controller',
+  'statefulset-controller',
   'endpointslice-controller',
   'persistentvolume-binder-controller',
   'persistentvolume-protection-controller',

@@ -8,6 +8,7 @@ import { likelyWriter } from '../../../adapters/kubernetes/likely-writer.ts';
 import { resources } from '../../../adapters/kubernetes/resources.ts';
 import { type ObjectKey, parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
 import {
+  condemnedBy,
   containersOf,
   isHeartbeat,
   isOneOff,
@@ -48,7 +49,7 @@ export type Role =
   | { readonly is: 'step'; readonly source: Source }
   /** A deletion that may be the expiry of a lease. It only joins an action that is under way. */
   | { readonly is: 'expiry'; readonly source: Source }
-  /** Kubernetes continues the deletion of the key `cause`. */
+  /** Kubernetes deletes it because the key `cause` was deleted or edited. */
   | { readonly is: 'consequence'; readonly cause: string }
   | { readonly is: 'routine' };
 
@@ -76,6 +77,10 @@ interface Remembered {
   readonly content: ValueContent | undefined;
   readonly isLeased?: boolean;
   readonly isRoutineDeletion?: boolean;
+  /** The edit that last raised its generation. Undefined if that was a routine write. */
+  readonly specEditMs?: number | undefined;
+  /** It is a claim that an edit of its StatefulSet has given up. */
+  readonly isCondemned?: boolean;
 }
 
 const routine: Role = { is: 'routine' };
@@ -140,11 +145,18 @@ export class WriteClassifier {
       }
       const content = object && event.kind === 'put' ? await contentOf(event.value) : undefined;
       const previous = this.#recall(key);
+      const set = condemnedBy(object, content?.owners);
+      const isGivenUp =
+        set !== undefined &&
+        !content?.markedAt &&
+        !previous?.isCondemned &&
+        this.#isRecent(this.#recall(set)?.specEditMs);
       let role: Role;
       if (object === null) role = inPrefix;
       // The API server writes one key at a time, so this is a restore, or a deletion with etcdctl.
       else if (events.length > 1)
         role = content ? byRestore : step({ kind: 'deletion', scope: '/transaction' });
+      else if (isGivenUp) role = { is: 'consequence', cause: set };
       else if (!content || content.markedAt) role = this.#ofDeletion(key, object, content, seen);
       else role = this.#ofPut(object, content, previous?.content, kind === 'create', seen);
       const isEdit = object && kind === 'change' && !content?.markedAt && role.is === 'step';
@@ -180,6 +192,13 @@ export class WriteClassifier {
         content,
         isLeased,
         isRoutineDeletion,
+        specEditMs:
+          content?.generation === previous?.content?.generation
+            ? previous?.specEditMs
+            : isEdit
+              ? this.#nowMs
+              : undefined,
+        isCondemned: isGivenUp || (set !== undefined && previous?.isCondemned === true),
       });
     }
     return classified;
@@ -236,6 +255,7 @@ export class WriteClassifier {
       (one) => this.#recall(one)?.content?.markedAt,
     );
     if (cause !== undefined) return { is: 'consequence', cause };
+    if (this.#recall(key)?.isCondemned) return { is: 'consequence', cause: key };
     if ((content ?? this.#recall(key)?.content)?.binding === 'reclaimed')
       return { is: 'consequence', cause: key };
     const isOld = content?.markedAt && seen.fromMs - Date.parse(content.markedAt) > memoryMs;

@@ -1,15 +1,23 @@
-import { ownersOf } from '../../../adapters/kubernetes/object-summary.ts';
+import {
+  type InspectedValue,
+  inspectValue,
+  ownersOf,
+} from '../../../adapters/kubernetes/object-summary.ts';
 import { resources } from '../../../adapters/kubernetes/resources.ts';
 import { parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
+import { directoryOfKind } from '../../../adapters/kubernetes/type-names.ts';
 import {
   containersOf,
+  isCondemnedClaim,
   isRoutineKey,
+  isShortLived,
   releaseOfRecord,
 } from '../../../adapters/kubernetes/undo-rules.ts';
 import { releaseOf } from '../../../adapters/kubernetes/value-content.ts';
 import { latin1Of } from '../../backup/key-history/key-selection.ts';
 import { kindOf, type SearchContext } from '../changes-after.ts';
 import { isDeleting } from '../deletion.ts';
+import type { LiveOwners } from '../live-owners.ts';
 import type { StoredValue } from '../stored-values.ts';
 import type { Write } from './classify-writes.ts';
 import type { KeyHistory } from './key-histories.ts';
@@ -31,7 +39,11 @@ export async function findDeletions(
     for (const event of step.change.events) {
       const key = latin1Of(event.key);
       if (deletions.has(key) || isRoutineKey(key, root) || !parseObjectKey(key, root)) continue;
-      if (isDeleting({ kind: await kindOf(event) })) deletions.set(key, [step.change.revision]);
+      const isClaim = event.kind === 'put' && key.startsWith(`${root}/${resources.claims}/`);
+      const isCondemned =
+        isClaim && isCondemnedClaim(key, root, (await inspectValue(event.value)).object);
+      if (isCondemned || isDeleting({ kind: await kindOf(event) }))
+        deletions.set(key, [step.change.revision]);
     }
   }
   return deletions;
@@ -69,6 +81,56 @@ export function withDependents(
     }
   }
   return found;
+}
+
+/**
+ * Returns what Kubernetes deleted because of each edited object, and will not recreate with the same
+ * content. That is what the object owned, also through others, and lost before its next edit.
+ */
+export async function effectsOfEdits(
+  edited: readonly string[],
+  histories: ReadonlyMap<string, KeyHistory>,
+  { owners, root }: { readonly owners: LiveOwners; readonly root: string },
+): Promise<ReadonlyMap<string, readonly string[]>> {
+  const uidOf = (key: string) => histories.get(key)?.before?.object?.metadata.uid;
+  const byUid = new Map([...histories.keys()].map((key) => [uidOf(key), key]));
+  const editedKeys = new Set(edited);
+  const effects = new Map<string, string[]>();
+  for (const [key, history] of editedKeys.size > 0 ? histories : []) {
+    const {
+      before,
+      edits,
+      revisions: [deletedAt = 0],
+    } = history;
+    if (before === undefined || editedKeys.has(key)) continue;
+    if (isShortLived(parseObjectKey(key, root)?.resource ?? '')) continue;
+    // What a Pod or a Job owned from the start goes with that owner, whatever the edit.
+    const ownerKinds = ownersOf(before).map(({ apiVersion = '', kind }) =>
+      directoryOfKind(apiVersion, kind),
+    );
+    if (ownerKinds.some(({ directory }) => isShortLived(directory))) continue;
+    const isAdopted = history.collectedByMs !== undefined;
+    const line = [{ key, value: (isAdopted && edits?.[0]?.after) || (before as InspectedValue) }];
+    for (const dependent of line) {
+      for (const owner of ownersOf(dependent.value)) {
+        const known = byUid.get(owner.uid);
+        for (const ownerKey of known ? [known] : await owners.keysOf(owner, dependent.key)) {
+          const value = known ? histories.get(known)?.before : await owners.read(ownerKey);
+          if (value?.object?.metadata.uid !== owner.uid) continue;
+          if (line.every((one) => one.key !== ownerKey)) line.push({ key: ownerKey, value });
+        }
+      }
+    }
+    const cause = line.find((one) => {
+      const { revisions: [editAt = 0] = [], editedAt = Infinity } = histories.get(one.key) ?? {};
+      const isInTime = before.createRevision < editAt && editAt < deletedAt && deletedAt < editedAt;
+      return editedKeys.has(one.key) && isInTime;
+    });
+    if (cause === undefined) continue;
+    if (!effects.has(cause.key)) effects.set(cause.key, []);
+    effects.get(cause.key)?.push(key);
+  }
+  return effects;
 }
 
 /**

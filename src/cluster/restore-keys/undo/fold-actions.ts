@@ -95,7 +95,7 @@ function traitsOf(action: ListedAction, created: Set<string>): Traits {
     sizes: [deleted.length + changed.length + contents.size, changed.length > 0 ? bytes : 0],
     // The writes of a quick heartbeat are one action.
     repeats: source.scope === writes[0]?.key ? writes.length : 1,
-    harm: deleted.length > 0 ? 2 : Number(changed.length > 0),
+    harm: deleted.length + contents.size > 0 ? 2 : Number(changed.length > 0),
   };
 }
 

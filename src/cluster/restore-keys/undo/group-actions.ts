@@ -28,7 +28,7 @@ export interface Action {
   endMs: number;
   /** In order, and never empty. */
   writes: Write[];
-  /** The keys that Kubernetes deleted with a namespace or a definition. */
+  /** The keys that Kubernetes deleted with a namespace or a definition, or because of an edit. */
   readonly contents: Set<string>;
   /** A sum over the keys, revisions and values of `writes`. */
   checksum: number;
@@ -72,7 +72,8 @@ export class ActionGrouper {
   readonly #root: string;
   /** The last action of each source. */
   readonly #open = new Map<string, Action>();
-  readonly #markedBy = new Map<string, Action>();
+  /** The action that last marked or changed each object. */
+  readonly #writtenBy = new Map<string, Action>();
   /** The actions that began with an update of a release record, by its key. */
   readonly #releases = new Map<string, Action>();
   /** The namespaces in which each of Helm's actions wrote. */
@@ -92,7 +93,7 @@ export class ActionGrouper {
     const { write, role, event } = classified;
     const [{ key, revision, kind }, atMs] = [write, seen.toMs];
     if (role.is === 'consequence' && role.cause !== key)
-      this.#markedBy.get(role.cause)?.contents.add(key);
+      this.#writtenBy.get(role.cause)?.contents.add(key);
     if (role.is !== 'step' && role.is !== 'expiry') return;
     const running = (source: Source) => this.#running(source, classified, seen);
     if (role.is === 'expiry' && !running(role.source)) return;
@@ -108,7 +109,8 @@ export class ActionGrouper {
     if (role.is === 'step') action.endMs = atMs;
     action.isUndated ||= isUndated(seen);
     action.writes.push(write);
-    if (kind === 'mark') this.#markedBy.set(key, action);
+    if (kind === 'mark' || (kind === 'change' && role.source.kind !== 'prefix'))
+      this.#writtenBy.set(key, action);
     if (nameOf(action.source) !== nameOf(helm)) return;
     const namespaces = this.#namespaces.get(action) ?? new Set(['']);
     this.#namespaces.set(action, namespaces.add(this.#namespaceOf(key)));

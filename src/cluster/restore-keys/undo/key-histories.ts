@@ -5,13 +5,13 @@ import type {
 import { revisions } from '../../../../machines/backup/planner/refusals.ts';
 import type { KeyVersion } from '../../../adapters/etcd/data-dir/database-keys.ts';
 import { likelyWriter } from '../../../adapters/kubernetes/likely-writer.ts';
-import { inspectValue } from '../../../adapters/kubernetes/object-summary.ts';
-import { isKubernetesKey } from '../../../adapters/kubernetes/undo-rules.ts';
+import { inspectValue, ownersOf } from '../../../adapters/kubernetes/object-summary.ts';
+import { isCondemnedClaim, isKubernetesKey } from '../../../adapters/kubernetes/undo-rules.ts';
 import { contentAt } from '../../../adapters/kubernetes/value-content.ts';
 import { runWithPlan } from '../../backup/change-log/follow-plan.ts';
 import { latin1Of } from '../../backup/key-history/key-selection.ts';
 import type { SearchContext } from '../changes-after.ts';
-import type { LaterChange } from '../key-plan.ts';
+import type { Edit, LaterChange } from '../key-plan.ts';
 import { type KeyContext, readOnlyQuery } from '../request.ts';
 import { printableKey, type Selector, selectorOf } from '../selector.ts';
 import { readStoredValues, type StoredValue, VersionKeeper } from '../stored-values.ts';
@@ -34,7 +34,19 @@ export interface KeyHistory {
   revivedAt?: number;
   /** How many of `revisions` were read. */
   count: number;
+  /** These fields are set only for Kubernetes objects that e2d can read. */
+  edits?: Edit[];
+  /** The last version so far, unless it is marked for deletion. */
+  latest?: StoredValue | undefined;
+  /** The generation that the mistake left, and the revision of the next one. */
+  generation?: number | undefined;
+  editedAt?: number;
+  /** The mistake gave it an owner, so a deletion that begins by this time is a part of the mistake. */
+  collectedByMs?: number;
 }
+
+/** The garbage collector usually deletes an object within a second if its new owner is missing. */
+const collectionMs = 30_000;
 
 /** Reads the history of keys, given the revisions of their writes. None may be before `first`. */
 export async function readKeyHistories(
@@ -118,7 +130,25 @@ async function record(
   const content = event.kind === 'put' ? await contentAt(key, event, root) : undefined;
   const digest = content?.digest ?? null;
   const isMarked = content?.markedAt !== undefined;
-  const endsDeletion = history.isMarked && digest === null && history.laterChange === undefined;
+  const isCollected = (digest === null || isMarked) && seen.toMs <= (history.collectedByMs ?? 0);
+  const endsDeletion =
+    ((history.isMarked && digest === null) || isCollected) && history.laterChange === undefined;
+  const previous = history.count === 0 ? history.before : history.latest;
+  if (history.before?.object !== undefined) {
+    const isKept = history.edits?.some(
+      (edit) => edit.after === history.latest || edit.before === history.latest,
+    );
+    const old = isOwn || isKept ? undefined : history.latest;
+    history.latest = await replace(old).then((value) => (isMarked ? undefined : value));
+    recordEdit(history, { isOwn, previous });
+    if (isOwn) history.generation = content?.generation;
+    else if (!isMarked && content?.generation !== history.generation) history.editedAt ??= revision;
+    if (isOwn && gainsOwner(previous, history.latest)) {
+      // A claim stays until its pod has stopped.
+      const isClaim = isCondemnedClaim(key, root, history.latest?.object);
+      history.collectedByMs = isClaim ? Infinity : seen.toMs + collectionMs;
+    }
+  }
   // A client that writes the same value again, perhaps with a new lease, relies on it.
   const isPlain = !isKubernetesKey(key, root);
   if (isOwn || endsDeletion) {
@@ -133,4 +163,25 @@ async function record(
       history.laterChange = { kind: event.kind, revision, time, likelyWriter: writer };
     history.laterDigest = digest;
   }
+}
+
+/** Keeps the versions around each write of the mistake, so that only its own fields are reverted. */
+function recordEdit(
+  history: KeyHistory,
+  { isOwn, previous }: { readonly isOwn: boolean; readonly previous: StoredValue | undefined },
+): void {
+  const last = history.edits?.at(-1);
+  // A deletion ends with the object that takes the name, whoever creates that.
+  if (last !== undefined && (last.after === undefined || (isOwn && last.after === previous)))
+    last.after = history.latest;
+  else if (isOwn && previous !== undefined) {
+    history.edits ??= [];
+    history.edits.push({ before: previous, after: history.latest });
+  }
+}
+
+function gainsOwner(before: StoredValue | undefined, after: StoredValue | undefined): boolean {
+  const known = ownersOf(before ?? {}).map(({ uid }) => uid);
+  const isSameObject = before?.object?.metadata.uid === after?.object?.metadata.uid;
+  return isSameObject && ownersOf(after ?? {}).some(({ uid }) => !known.includes(uid));
 }

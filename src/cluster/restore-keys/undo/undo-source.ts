@@ -1,17 +1,25 @@
+import { resources } from '../../../adapters/kubernetes/resources.ts';
 import { parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
-import { isReleaseRecord, isStoppedWhenMarked } from '../../../adapters/kubernetes/undo-rules.ts';
+import { isBoundByUid, isStoppedWhenMarked } from '../../../adapters/kubernetes/undo-rules.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import { catchUpWithCluster } from '../await-backup.ts';
+import type { CancelledSweeps } from '../cancel-sweeps.ts';
 import { readBeforeDeletion } from '../find-deletion.ts';
 import type { Outcome } from '../key-plan.ts';
 import { liveRevision } from '../live-changes.ts';
+import { LiveOwners } from '../live-owners.ts';
 import type { RestoreContext } from '../request.ts';
 import { printableKey, type Selector, selectorOf } from '../selector.ts';
 import type { StoredValue } from '../stored-values.ts';
-import { deletedByHelm, findDeletions, volumeKeyOf, withDependents } from './dependents.ts';
+import {
+  deletedByHelm,
+  effectsOfEdits,
+  findDeletions,
+  volumeKeyOf,
+  withDependents,
+} from './dependents.ts';
 import type { BackupEnd, Mistake } from './find-actions.ts';
-import { isDeletion } from './group-actions.ts';
-import { readKeyHistories } from './key-histories.ts';
+import { type KeyHistory, readKeyHistories } from './key-histories.ts';
 
 /** What the planner needs to undo a mistake. */
 export interface UndoSource {
@@ -48,6 +56,7 @@ export async function readUndoSource(
   { writes, endMs }: Mistake,
   { matches, root }: Selector,
   context: RestoreContext,
+  cancelled?: CancelledSweeps,
 ): Promise<UndoSource> {
   const first = writes[0]?.revision ?? 0;
   const own = new Map<string, number[]>();
@@ -55,26 +64,44 @@ export async function readUndoSource(
     if (own.has(key)) own.get(key)?.push(revision);
     else own.set(key, [revision]);
   }
-  const deletesObjects = writes.some((write) => {
-    const object = parseObjectKey(write.key, root);
-    return object !== null && (isDeletion(write) || isReleaseRecord(object));
-  });
-  const deletions = deletesObjects ? await findDeletions({ first, endMs }, root, context) : [];
+  const hasObjects = writes.some(({ key }) => parseObjectKey(key, root) !== null);
+  const deletions = hasObjects ? await findDeletions({ first, endMs }, root, context) : [];
   const written = new Map(deletions);
   for (const [key, revisions] of own) {
-    // A Pod is marked before it is deleted, and the classification does not decode it.
-    const [marked = Infinity] = isStoppedWhenMarked(key, root) ? (written.get(key) ?? []) : [];
+    // The deletion of a Pod or a claim can begin with a write that looks routine.
+    const beginsEarlier =
+      isStoppedWhenMarked(key, root) || key.startsWith(`${root}/${resources.claims}/`);
+    const [marked = Infinity] = beginsEarlier ? (written.get(key) ?? []) : [];
     written.set(key, marked < (revisions[0] ?? 0) ? [marked, ...revisions] : revisions);
   }
   const histories = await readKeyHistories(written, { first, root }, context);
+  // The deletion went on for a while after it was cancelled.
+  for (const key of cancelled?.keys ?? [])
+    Object.assign(histories.get(key) ?? {}, { revivedAt: (cancelled?.endedAt ?? 0) + 1 });
   const ofAction = [...own.keys(), ...(await deletedByHelm(writes, histories, root))];
-  const selected = [...withDependents(ofAction, histories, root)].filter(matches);
+  const isEdited = (key: string) => {
+    const { before, digest, isMarked } = histories.get(key) ?? {};
+    const isSameObject =
+      histories.get(key)?.edits?.at(-1)?.after?.object?.metadata.uid ===
+      before?.object?.metadata.uid;
+    return before?.object !== undefined && digest !== null && !isMarked && isSameObject;
+  };
+  const owners = new LiveOwners(context.keys, root);
+  const direct = await effectsOfEdits([...own.keys()].filter(isEdited), histories, {
+    owners,
+    root,
+  });
+  const effects = await withoutRecreated(direct, histories, { root, keys: context.keys });
+  const withEffects = (keys: readonly string[]) =>
+    withDependents(keys.concat(keys.flatMap((key) => effects.get(key) ?? [])), histories, root);
+  const selected = [...withEffects(ofAction)].filter(matches);
+  const allEffects = new Set([...effects.values()].flat());
   const [values, outcomes] = [new Map<string, StoredValue>(), new Map<string, Outcome>()];
-  for (const key of withDependents(selected, histories, root)) {
+  for (const key of withEffects(selected)) {
     const history = histories.get(key);
     const value = history?.before ?? history?.created;
     if (history === undefined || value === undefined) continue;
-    const { digest, isMarked, laterChange, before } = history;
+    const { digest, isMarked, laterChange, before, edits } = history;
     values.set(key, value);
     outcomes.set(key, {
       digest,
@@ -82,6 +109,8 @@ export async function readUndoSource(
       laterChange,
       isCreated: !before,
       isDependent: !own.has(key),
+      ...(edits && { edits, effects: effects.get(key) }),
+      ...(allEffects.has(key) && { isEffect: true }),
     });
   }
   for (const [key, value] of values) {
@@ -93,6 +122,27 @@ export async function readUndoSource(
     outcomes.set(volumeKey, lostVolume);
   }
   return { values, outcomes };
+}
+
+/**
+ * Adds the dependents of each edit's effects, and leaves out what a controller has created again.
+ * A new claim does not count, because it has none of the old data.
+ */
+async function withoutRecreated(
+  effects: ReadonlyMap<string, readonly string[]>,
+  histories: ReadonlyMap<string, KeyHistory>,
+  { root, keys }: { readonly root: string } & Pick<RestoreContext, 'keys'>,
+): Promise<ReadonlyMap<string, readonly string[]>> {
+  const live = await keys.read([...effects.values()].flat());
+  const isLost = (key: string) =>
+    Number(live.get(key)?.createRevision ?? 0) <= (histories.get(key)?.revisions[0] ?? 0) ||
+    isBoundByUid(parseObjectKey(key, root)?.resource ?? '');
+  return new Map(
+    [...effects].map(([key, direct]) => [
+      key,
+      [...withDependents(direct.filter(isLost), histories, root)],
+    ]),
+  );
 }
 
 const lostVolume: Outcome = {

@@ -1,7 +1,8 @@
 import { EtcdError } from '../../../../src/adapters/etcd/client/etcd-error.ts';
 import type { ConditionalPut, LiveValue } from '../../../../src/adapters/etcd/client/raw-keys.ts';
 import { inspectValue } from '../../../../src/adapters/kubernetes/object-summary.ts';
-import type { RestoreOptions } from '../../../../src/cluster/restore-keys/key-plan.ts';
+import { contentOf } from '../../../../src/adapters/kubernetes/value-content.ts';
+import type { Outcome, RestoreOptions } from '../../../../src/cluster/restore-keys/key-plan.ts';
 import { planKeys, refuseNewConflicts } from '../../../../src/cluster/restore-keys/plan-keys.ts';
 import { writeKeys } from '../../../../src/cluster/restore-keys/put-back.ts';
 import { selectorOf } from '../../../../src/cluster/restore-keys/selector.ts';
@@ -9,7 +10,7 @@ import type { StoredValue } from '../../../../src/cluster/restore-keys/stored-va
 
 /** Objects or raw values, by their key after `/registry/`. The default UID is the key. */
 export type Objects = Readonly<
-  Record<string, string | { metadata?: object; spec?: object; status?: object }>
+  Record<string, string | { readonly metadata?: object; readonly [field: string]: unknown }>
 >;
 
 export function encode(objects: Objects): (readonly [string, Buffer])[] {
@@ -61,6 +62,25 @@ export class MemoryKeys {
   }
 }
 
+export async function storedOf(value: Buffer, createRevision = 1): Promise<StoredValue> {
+  return { value, createRevision, modRevision: 1, version: 2, ...(await inspectValue(value)) };
+}
+
+/** Returns the outcome of an action that changed one object. */
+export async function outcomeOf(
+  key: string,
+  before: Objects[string] | null,
+  after: Objects[string],
+): Promise<Outcome> {
+  const [old, left] = [before ?? after, after].map((one) => encode({ [key]: one })[0]![1]);
+  const { digest, markedAt } = await contentOf(left!);
+  return {
+    ...{ digest, isMarked: markedAt !== undefined, isCreated: before === null },
+    ...{ isDependent: false, laterChange: undefined },
+    edits: [{ before: await storedOf(old!), after: await storedOf(left!) }],
+  };
+}
+
 export async function plan(
   stored: Objects,
   live: Objects = {},
@@ -70,14 +90,7 @@ export async function plan(
   cluster.set(live);
   const values = new Map<string, StoredValue>();
   for (const [key, value] of encode({ ...stored, 'namespaces/shop': {} })) {
-    const createRevision = values.size + 1;
-    values.set(key, {
-      value,
-      createRevision,
-      modRevision: 1,
-      version: 2,
-      ...(await inspectValue(value)),
-    });
+    values.set(key, await storedOf(value, values.size + 1));
   }
   const selector = selectorOf({ namespace: 'shop' });
   const options = { selector, overwrite: false, includeExpired: false, force: false, ...overrides };
@@ -89,7 +102,16 @@ export async function plan(
     return verdict && 'reason' in verdict ? verdict.reason : verdict?.action;
   };
   const recheck = () => refuseNewConflicts(groups.flat(), cluster, options, signal);
-  return { cluster, groups, find, outcome, recheck, write: () => writeKeys(groups, cluster) };
+  return {
+    cluster,
+    groups,
+    values,
+    options,
+    find,
+    outcome,
+    recheck,
+    write: () => writeKeys(groups, cluster),
+  };
 }
 
 export const ownedBy = (uid: string, name = 'one') => ({

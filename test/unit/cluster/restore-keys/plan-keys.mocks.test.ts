@@ -1,13 +1,16 @@
 import { describe, expect, test, vi } from 'vitest';
 import { EtcdError } from '../../../../src/adapters/etcd/client/etcd-error.ts';
 import { pause } from '../../../../src/base/clock/pause.ts';
+import { cancelSweeps } from '../../../../src/cluster/restore-keys/cancel-sweeps.ts';
 import { putBack } from '../../../../src/cluster/restore-keys/put-back.ts';
+import type { RestoreContext } from '../../../../src/cluster/restore-keys/request.ts';
 import {
   configMaps,
   encrypted,
   kmsV2,
   type MemoryKeys,
   type Objects,
+  outcomeOf,
   ownedBy,
   plan,
 } from './memory-plan.ts';
@@ -111,7 +114,7 @@ describe('a conflict is refused unless forced', () => {
     [
       'owner-missing',
       'was replaced',
-      { 'replicasets/shop/a': ownedBy('deployments/shop/a'), 'deployments/shop/a': {} },
+      { 'configmaps/shop/a': ownedBy('deployments/shop/a'), 'deployments/shop/a': {} },
       { 'deployments/shop/a': { metadata: { uid: 'new' } } },
     ],
     [
@@ -160,7 +163,10 @@ describe('a conflict is refused unless forced', () => {
     const headless = { spec: { clusterIP: 'None' } };
     const { outcome } = await plan(
       { 'services/specs/shop/a': service, 'services/specs/shop/b': headless },
-      { 'services/specs/shop/a': { ...service, status: {} }, 'services/specs/other/b': headless },
+      {
+        'services/specs/shop/a': { spec: { ...service.spec, type: 'NodePort' } },
+        'services/specs/other/b': headless,
+      },
       { overwrite: true },
     );
     expect(outcome('services/specs/shop/a')).toBe('overwrite');
@@ -232,14 +238,65 @@ test.each([
 });
 
 test('the contents of a terminating namespace are written after the pass that empties it', async () => {
-  const live = { 'namespaces/shop': { metadata: { deletionTimestamp: 'then' } } };
-  const { cluster, groups, outcome } = await plan(configMaps(1), live, { overwrite: true });
-  const sweep = async () => void cluster.values.delete('/registry/configmaps/shop/0');
-  vi.mocked(pause).mockResolvedValue().mockImplementationOnce(sweep);
+  const [gone, late, edited] = [
+    'configmaps/shop/gone',
+    'configmaps/shop/late',
+    'configmaps/shop/edited',
+  ];
+  const live = {
+    'namespaces/shop': { metadata: { deletionTimestamp: 'then' } },
+    [late]: {},
+    [edited]: {},
+  };
+  const stored = { [gone]: {}, [late]: {}, [edited]: {} };
+  const { cluster, groups, values, options } = await plan(stored, live, { overwrite: true });
+  // The pass takes longer than the first wait.
+  const passes = [
+    () => cluster.set({ [edited]: { data: 'newer' } }),
+    () => cluster.values.delete(`/registry/${late}`),
+  ];
+  vi.mocked(pause).mockImplementation(async () => void passes.shift()?.());
+  let revision = 0;
+  const event = { kind: 'delete', key: Buffer.from(`/registry/${gone}`) };
+  const etcd = {
+    transact: async () => ({ revision: String(++revision) }),
+    watch: async () => [{ events: passes.length > 0 ? [{ revision, event }] : [] }],
+  };
   const { signal } = new AbortController();
-  await putBack(groups, { keys: cluster, signal, warn: vi.fn(), inform: vi.fn() });
-  expect(cluster.transactions).toEqual([['namespaces/shop'], ['configmaps/shop/0']]);
-  expect(outcome('configmaps/shop/0')).toBe('create');
+  const context = {
+    keys: cluster,
+    etcd,
+    signal,
+    warn: vi.fn(),
+    inform: vi.fn(),
+  } as unknown as RestoreContext;
+  await putBack(
+    await cancelSweeps(groups, { options, reread: async () => ({ values }) }, context),
+    context,
+  );
+  expect(cluster.transactions).toEqual([['namespaces/shop'], [gone, late]]);
+});
+
+test('the values are read again if the deletion of their namespace has finished meanwhile', async () => {
+  const marked = await outcomeOf(
+    'namespaces/shop',
+    {},
+    { metadata: { deletionTimestamp: 'then' } },
+  );
+  const outcomes = new Map([['/registry/namespaces/shop', marked]]);
+  const { cluster, groups, options } = await plan(configMaps(1), {}, { outcomes });
+  const etcd = { transact: async () => ({ revision: '1' }) };
+  const context = {
+    keys: cluster,
+    etcd,
+    signal: new AbortController().signal,
+  } as unknown as RestoreContext;
+  const complete = await cancelSweeps(
+    groups,
+    { options, reread: () => plan(configMaps(2)) },
+    context,
+  );
+  expect(complete.flat().map(({ verdict }) => verdict.action)).toEqual(Array(3).fill('create'));
 });
 
 describe('the check after the write', () => {

@@ -3,8 +3,6 @@ import type {
   StoredEvent,
   WriteTimeRange,
 } from '../../../../machines/backup/change-log-segments.ts';
-import { contentOf } from '../../../../src/adapters/kubernetes/value-content.ts';
-import type { Outcome } from '../../../../src/cluster/restore-keys/key-plan.ts';
 import { verdictOf as verdictOfKey } from '../../../../src/cluster/restore-keys/key-verdict.ts';
 import { refuseCreatedSince } from '../../../../src/cluster/restore-keys/live-changes.ts';
 import type { RestoreContext } from '../../../../src/cluster/restore-keys/request.ts';
@@ -13,7 +11,7 @@ import { WriteClassifier } from '../../../../src/cluster/restore-keys/undo/class
 import { withDependents } from '../../../../src/cluster/restore-keys/undo/dependents.ts';
 import { ActionGrouper } from '../../../../src/cluster/restore-keys/undo/group-actions.ts';
 import { putOf } from '../backup/change-log/segments/samples.ts';
-import { encode, encrypted, type Objects, plan } from './memory-plan.ts';
+import { encrypted, type Objects, outcomeOf, plan } from './memory-plan.ts';
 
 type Value = Objects[string];
 
@@ -23,12 +21,7 @@ async function verdictOf(
   [before, after, now]: readonly [Value | null, Value, Value | null],
   options = {},
 ) {
-  const [, value = Buffer.of()] = encode({ [key]: after })[0] ?? [];
-  const { digest, markedAt } = await contentOf(value);
-  const outcome: Outcome = {
-    ...{ digest, isMarked: markedAt !== undefined, isCreated: before === null },
-    ...{ isDependent: false, laterChange: undefined },
-  };
+  const outcome = await outcomeOf(key, before, after);
   const outcomes = new Map([[`/registry/${key}`, outcome]]);
   const live = now === null ? {} : { [key]: now };
   return (await plan({ [key]: before ?? after }, live, { outcomes, ...options })).outcome(key);
@@ -42,7 +35,9 @@ describe('S39: an undo', () => {
 
   test('leaves a key that was changed again', async () => {
     for (const now of [{ spec: { replicas: 5 } }, annotated('team'), null]) {
-      expect(await verdictOf(key, [good, bad, now])).toBe('conflict');
+      expect(await verdictOf(key, [good, bad, now])).toBe(
+        now && 'metadata' in now ? 'needs-patch' : 'conflict',
+      );
       expect(await verdictOf(key, [good, bad, now], { overwrite: true })).toBe(
         now ? 'overwrite' : 'create',
       );
@@ -62,7 +57,7 @@ describe('S39: an undo', () => {
     const withId = (id: string) =>
       `{"apiVersion":"v1","kind":"A","metadata":{},"spec":{"id":${id}}}`;
     const [after, now] = [withId('9007199254740992'), withId('9007199254740993')];
-    expect(await verdictOf(key, [good, after, now])).toBe('conflict');
+    expect(await verdictOf(key, [withId('1'), after, now])).toBe('conflict');
   });
 
   test('does not mark an object for deletion again, and says what to do instead', async () => {

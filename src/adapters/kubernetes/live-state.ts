@@ -1,0 +1,150 @@
+import protobuf from 'protobufjs';
+import { decodeExactly, type KubernetesObject, PROTOBUF_PREFIX } from './decode.ts';
+import { exactJson, fieldAt, hasUnknownField, listAt } from './exact-json.ts';
+import { schemaOf } from './schemas/lookup.ts';
+
+/**
+ * S39: returns an old object with the UID and the status of the live one, and a higher generation,
+ * so that controllers act on it. Null if the two cannot be combined without a loss.
+ */
+export async function withLiveState(old: Uint8Array, live: Uint8Array): Promise<Buffer | null> {
+  const [oldObject, liveObject] = [await decodeExactly(old), await decodeExactly(live)];
+  if (oldObject === undefined || liveObject === undefined) return null;
+  const combined = combine(oldObject, liveObject);
+  if (
+    [old, live].every((value) =>
+      Buffer.from(PROTOBUF_PREFIX).equals(value.subarray(0, PROTOBUF_PREFIX.length)),
+    )
+  )
+    return combineProtobuf([old, live], [oldObject, liveObject]);
+  // The API server reads JSON, whichever format it writes.
+  return hasUnknownField(combined) ? null : Buffer.from(exactJson(combined));
+}
+
+/** Returns what `withLiveState` encodes. */
+export function combine(old: KubernetesObject, live: KubernetesObject): KubernetesObject {
+  const managers = [
+    ...managersOf(old).filter((entry) => !isOfStatus(entry)),
+    ...managersOf(live).filter(isOfStatus),
+  ];
+  const metadata = {
+    ...old.metadata,
+    ...Object.fromEntries(liveMetadata(old, live).map((name) => [name, live.metadata[name]])),
+    generation: nextGeneration(live),
+    managedFields: managers.length > 0 ? managers : undefined,
+  };
+  return { ...old, metadata, status: live['status'] };
+}
+
+/** An object that has replaced another keeps its own owners, because the old ones may be gone. */
+export function liveMetadata(old: KubernetesObject, live: KubernetesObject): readonly string[] {
+  const keepsOwners =
+    old.metadata['uid'] !== live.metadata['uid'] && live.metadata['ownerReferences'];
+  return ['uid', 'creationTimestamp', ...(keepsOwners ? ['ownerReferences'] : [])];
+}
+
+function nextGeneration({ metadata: { generation } }: KubernetesObject): number | undefined {
+  return typeof generation === 'number' ? generation + 1 : undefined;
+}
+
+function managersOf(object: KubernetesObject): readonly unknown[] {
+  return listAt(object, ['metadata', 'managedFields']);
+}
+
+function isOfStatus(managerEntry: unknown): boolean {
+  return fieldAt(managerEntry, 'subresource') === 'status';
+}
+
+/** One field of a message. `bytes` includes its tag, and `content` is the message in it, if any. */
+interface RawField {
+  readonly number: number;
+  readonly bytes: Uint8Array;
+  readonly content: Uint8Array;
+}
+
+/** The numbers of the object in its envelope, and of the metadata in the object. */
+const [objectField, metadataField] = [2, 1];
+
+/** Moves whole fields as bytes, so that those without a schema survive. */
+function combineProtobuf(
+  values: readonly [Uint8Array, Uint8Array],
+  [old, live]: readonly [KubernetesObject, KubernetesObject],
+): Buffer {
+  const [ofOld, ofLive] = [layersOf(values[0]), layersOf(values[1])];
+  const inMetadata = (name: string) => numberOf('meta.k8s.io/v1.ObjectMeta', name);
+  const [generation, managers] = [inMetadata('generation'), inMetadata('managedFields')];
+  const copied = liveMetadata(old, live).map(inMetadata);
+  const [oldManagers, liveManagers] = [managersOf(old), managersOf(live)];
+  const next = protobuf.Writer.create()
+    .uint32(generation << 3)
+    .int64(nextGeneration(live) ?? 0);
+  const metadata = replaced(
+    ofOld.metadata,
+    [...copied, generation, managers],
+    [
+      ...only(ofLive.metadata, copied),
+      { number: generation, bytes: next.finish() },
+      ...only(ofOld.metadata, [managers]).filter((_, at) => !isOfStatus(oldManagers[at])),
+      ...only(ofLive.metadata, [managers]).filter((_, at) => isOfStatus(liveManagers[at])),
+    ],
+  );
+  const status = numberOf(`${old.apiVersion}.${old.kind}`, 'status');
+  const object = replaced(
+    ofOld.object,
+    [metadataField, status],
+    [messageField(metadataField, metadata), ...only(ofLive.object, [status])],
+  );
+  const envelope = replaced(ofOld.envelope, [objectField], [messageField(objectField, object)]);
+  return Buffer.concat([Buffer.from(PROTOBUF_PREFIX), envelope]);
+}
+
+/** Returns 0, which no field has, if the message lacks that name. */
+function numberOf(message: string, name: string): number {
+  return schemaOf(message)?.find((field) => field.name === name)?.number ?? 0;
+}
+
+function layersOf(value: Uint8Array) {
+  const inside = (fields: readonly RawField[], number: number) =>
+    rawFields(only(fields, [number]).at(-1)?.content ?? Buffer.of());
+  const envelope = rawFields(value.subarray(PROTOBUF_PREFIX.length));
+  const object = inside(envelope, objectField);
+  return { envelope, object, metadata: inside(object, metadataField) };
+}
+
+function rawFields(message: Uint8Array): readonly RawField[] {
+  const fields: RawField[] = [];
+  const reader = protobuf.Reader.create(message);
+  while (reader.pos < reader.len) {
+    const [start, tag] = [reader.pos, reader.uint32()];
+    const content = (tag & 7) === 2 ? reader.bytes() : Buffer.of();
+    if ((tag & 7) !== 2) reader.skipType(tag & 7);
+    fields.push({ number: tag >>> 3, bytes: message.subarray(start, reader.pos), content });
+  }
+  return fields;
+}
+
+function only(fields: readonly RawField[], numbers: readonly number[]): readonly RawField[] {
+  return fields.filter(({ number }) => numbers.includes(number));
+}
+
+type NewField = Omit<RawField, 'content'>;
+
+function messageField(number: number, content: Uint8Array): NewField {
+  return {
+    number,
+    bytes: protobuf.Writer.create()
+      .uint32((number << 3) | 2)
+      .bytes(content)
+      .finish(),
+  };
+}
+
+/** Keeps the API server's order, which compares bytes to find out whether an update changes anything. */
+function replaced(
+  fields: readonly RawField[],
+  numbers: readonly number[],
+  added: readonly NewField[],
+): Buffer {
+  const all = [...fields.filter(({ number }) => !numbers.includes(number)), ...added];
+  return Buffer.concat(all.sort((a, b) => a.number - b.number).map(({ bytes }) => bytes));
+}

@@ -1,0 +1,108 @@
+import type { RawKeys } from '../../adapters/etcd/client/raw-keys.ts';
+import { decodeExactly } from '../../adapters/kubernetes/decode.ts';
+import { fieldAt, listAt } from '../../adapters/kubernetes/exact-json.ts';
+import {
+  type InspectedValue,
+  inspectValue,
+  isMarkedForDeletion,
+} from '../../adapters/kubernetes/object-summary.ts';
+import { resources } from '../../adapters/kubernetes/resources.ts';
+import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
+import { isCondemnedClaim } from '../../adapters/kubernetes/undo-rules.ts';
+import {
+  addNeed,
+  addWarning,
+  isWritten,
+  type PlannedKey,
+  type RestoreOptions,
+  refuseUnlessForced,
+  valueAfter,
+} from './key-plan.ts';
+import { printableKey } from './selector.ts';
+
+type Cluster = Pick<RawKeys, 'read' | 'scan'>;
+
+/**
+ * S39: an edit goes back only after what Kubernetes deleted because of it, or its controller would
+ * create empty objects in their place. This check comes last, because any other can refuse those.
+ */
+export async function checkDependents(
+  keys: readonly PlannedKey[],
+  cluster: Cluster,
+  options: RestoreOptions,
+): Promise<void> {
+  const { root } = options.selector;
+  const objects = new Map(
+    keys.filter(({ key }) => key.startsWith(`${root}/`)).map((one) => [one.key, one]),
+  );
+  const refuse = (planned: PlannedKey, problem: string) => {
+    const message = `${problem} To revert it anyway, pass --force.`;
+    refuseUnlessForced(planned, { reason: 'dependent-missing', message }, options);
+  };
+  for (const planned of objects.values()) {
+    if (!isWritten(planned)) continue;
+    const lost = await lostClaims(planned, { objects, cluster, root });
+    if (lost.length > 0) {
+      const claims =
+        lost.length > 1 ? `${lost[0]} and ${lost.length - 1} more are` : `${lost[0]} is`;
+      refuse(
+        planned,
+        `Its pods would start on new, empty volumes, because the claim ${claims} deleted, and not restored.`,
+      );
+    }
+    for (const key of options.outcomes?.get(planned.key)?.effects ?? []) {
+      const effect = objects.get(key);
+      if (effect !== undefined && isWritten(effect)) addNeed(planned, effect);
+      else if (effect?.verdict.action === 'refuse' && lost.length === 0)
+        refuse(
+          planned,
+          `Kubernetes deleted ${printableKey(key)} because of this edit, and that cannot be restored.`,
+        );
+    }
+    await namePods(planned, cluster, root);
+  }
+}
+
+interface Surroundings {
+  readonly objects: ReadonlyMap<string, PlannedKey>;
+  readonly cluster: Cluster;
+  readonly root: string;
+}
+
+/** Returns the claims that the new pods of a StatefulSet would lack. */
+async function lostClaims(set: PlannedKey, { objects, cluster, root }: Surroundings) {
+  if (set.mounts === undefined) return [];
+  const prefix = `${root}/${resources.claims}/${parseObjectKey(set.key, root)?.namespace}/`;
+  const live = await cluster.read(set.mounts.map((name) => prefix + name));
+  const lost: string[] = [];
+  for (const name of set.mounts) {
+    const key = prefix + name;
+    const [planned, found] = [objects.get(key), live.get(key)];
+    const claim: InspectedValue | undefined = planned
+      ? valueAfter(planned)
+      : found && (await inspectValue(found.value));
+    if (!claim || isMarkedForDeletion(claim) || isCondemnedClaim(key, root, claim.object))
+      lost.push(name);
+    else if (planned !== undefined && isWritten(planned)) addNeed(set, planned);
+  }
+  return lost;
+}
+
+/** A running pod keeps the volume that it has mounted, also after its claim was exchanged. */
+async function namePods(claim: PlannedKey, cluster: Cluster, root: string): Promise<void> {
+  const { resource, namespace, name } = parseObjectKey(claim.key, root) ?? {};
+  const uid = claim.live?.object?.metadata.uid;
+  if (resource !== resources.claims || !uid || uid === claim.stored.object?.metadata.uid) return;
+  const pods: unknown[] = [];
+  for await (const [, { value }] of cluster.scan(`${root}/${resources.pods}/${namespace}/`)) {
+    const pod = await decodeExactly(value);
+    const volumes = listAt(pod, ['spec', 'volumes']);
+    if (volumes.some((one) => fieldAt(one, 'persistentVolumeClaim', 'claimName') === name))
+      pods.push(pod?.metadata['name']);
+  }
+  if (pods.length === 0) return;
+  addWarning(
+    claim,
+    `Its pods keep the new volume until they restart. Afterwards, delete them: ${pods.join(', ')}.`,
+  );
+}

@@ -1,0 +1,50 @@
+import { expect, test } from 'vitest';
+import {
+  type FieldPath,
+  fieldName,
+  revertEdit,
+} from '../../../../src/adapters/kubernetes/field-changes.ts';
+
+const named = (...names: readonly string[]) => ({ env: names.map((name) => ({ name })) });
+const finalizers = (...names: readonly string[]) => ({ finalizers: names });
+
+test.each<[string, unknown, unknown, unknown, unknown]>([
+  [
+    'a label, next to a later one',
+    {},
+    { labels: { a: 1 } },
+    { labels: { a: 1, b: 2 } },
+    { labels: { b: 2 } },
+  ],
+  ['a key that objects inherit', { constructor: 1 }, {}, { b: 2 }, { constructor: 1, b: 2 }],
+  [
+    'an element, at its old place',
+    named('a', 'b', 'c'),
+    named('a', 'c'),
+    named('d', 'a', 'c'),
+    named('d', 'a', 'b', 'c'),
+  ],
+  [
+    'a finalizer',
+    finalizers('a'),
+    finalizers('a', 'b'),
+    finalizers('a', 'b', 'c'),
+    finalizers('a', 'c'),
+  ],
+  ['nothing, if it is back already', { a: 1 }, { a: 2 }, { a: 1, b: 2 }, { a: 1, b: 2 }],
+])('S39: an undo reverts %s', (_, before, after, now, expected) => {
+  const conflicts: FieldPath[] = [];
+  expect(revertEdit([before, after, now], conflicts)).toStrictEqual(expected);
+  expect(conflicts).toEqual([]);
+});
+
+test.each<[string, unknown, unknown, unknown]>([
+  ['args', { args: ['a'] }, { args: ['a', 'b'] }, { args: ['a', 'b', 'c'] }],
+  ['env', named('a', 'b'), named('b', 'a'), named('b', 'a', 'c')],
+  ['env[a]', named(), named('a'), { env: [{ name: 'a', value: 1 }] }],
+  ['env[a]', { env: [{ name: 'a', value: 1 }] }, named('a'), named('b')],
+])('S39: %s conflicts if both changed it', (name, before, after, now) => {
+  const conflicts: FieldPath[] = [];
+  revertEdit([before, after, now], conflicts);
+  expect(conflicts.map(fieldName)).toEqual([name]);
+});

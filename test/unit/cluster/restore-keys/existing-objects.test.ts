@@ -1,0 +1,266 @@
+import { describe, expect, test } from 'vitest';
+import { patchOf } from '../../../../src/cluster/restore-keys/existing-objects.ts';
+import type { RestoreOptions } from '../../../../src/cluster/restore-keys/key-plan.ts';
+import {
+  encode,
+  type MemoryKeys,
+  type Objects,
+  outcomeOf,
+  ownedBy,
+  plan,
+  storedOf,
+} from './memory-plan.ts';
+
+type Value = Objects[string];
+
+interface More extends Partial<RestoreOptions> {
+  readonly stored?: Objects;
+  readonly live?: Objects;
+}
+
+/** Plans the undo of an action that changed a key from `before` to `after`. */
+async function undo(
+  key: string,
+  [before, after, now = after]: readonly [Value, Value, Value?],
+  { stored, live, ...options }: More = {},
+) {
+  const outcomes = new Map([[`/registry/${key}`, await outcomeOf(key, before, after)]]);
+  const result = await plan(
+    { [key]: before, ...stored },
+    { [key]: now, 'namespaces/shop': {}, ...live },
+    { outcomes, ...options },
+  );
+  const planned = result.find(key)!;
+  const message = 'message' in planned.verdict ? planned.verdict.message : '';
+  return { ...result, reason: result.outcome(key), message, patch: () => patchOf(planned) };
+}
+
+const liveObject = (cluster: MemoryKeys, key: string) =>
+  JSON.parse(String(cluster.values.get(`/registry/${key}`)?.value));
+const operationsOf = (command = '') => JSON.parse(/'(\[.*\])'/.exec(command)?.[1] ?? 'null');
+
+const web = 'deployments/shop/web';
+const deployment = (image: string, replicas = 1, metadata = {}) => ({
+  apiVersion: 'apps/v1',
+  metadata: { name: 'web', namespace: 'shop', ...metadata },
+  spec: { replicas, containers: [{ name: 'proxy' }, { name: 'web', image }] },
+});
+
+describe('S39: the undo of an edit', () => {
+  test('keeps the live status, also one from after the preview, and raises the generation', async () => {
+    const old = { ...deployment('good', 1, { generation: 1 }), status: { primary: 'a' } };
+    const bad = deployment('bad', 1, { generation: 2 });
+    const { cluster, write } = await undo(web, [old, bad]);
+    cluster.set({ [web]: { ...bad, status: { primary: 'b' } } });
+    await write();
+    expect(liveObject(cluster, web)).toMatchObject({
+      ...deployment('good', 1, { generation: 3 }),
+      status: { primary: 'b' },
+    });
+  });
+
+  test('keeps any other change from after the preview', async () => {
+    const { cluster, write, recheck, outcome } = await undo(web, [
+      deployment('good'),
+      deployment('bad'),
+    ]);
+    cluster.set({ [web]: deployment('bad', 4) });
+    await write();
+    await recheck();
+    expect([outcome(web), cluster.transactions]).toEqual(['changed', []]);
+  });
+
+  test('reverts only its own fields, with a patch', async () => {
+    const { cluster, write, patch } = await undo(web, [
+      deployment('good'),
+      deployment('bad'),
+      deployment('bad', 4),
+    ]);
+    await write();
+    expect(cluster.transactions).toEqual([]);
+    expect(patch()).toMatch(
+      /^kubectl patch deployments.v1.apps\/web --namespace shop --type json /,
+    );
+    expect(operationsOf(patch())).toEqual([
+      { op: 'test', path: '/metadata/uid', value: web },
+      { op: 'test', path: '/spec/containers/1/name', value: 'web' },
+      { op: 'test', path: '/spec/containers/1/image', value: 'bad' },
+      { op: 'replace', path: '/spec/containers/1/image', value: 'good' },
+    ]);
+  });
+
+  test('keeps a change that lies between two of its own', async () => {
+    const versions = [
+      deployment('good'),
+      deployment('bad'),
+      deployment('bad', 4),
+      deployment('worse', 4),
+    ];
+    const [a, b, c, d] = await Promise.all(
+      versions.map((one) => storedOf(encode({ [web]: one })[0]![1])),
+    );
+    const edits = [
+      { before: a!, after: b },
+      { before: c!, after: d },
+    ];
+    const laterChange = { kind: 'put', revision: 3, time: '', likelyWriter: null } as const;
+    const outcomes = new Map([
+      [
+        `/registry/${web}`,
+        { ...(await outcomeOf(web, versions[0]!, versions[3]!)), edits, laterChange },
+      ],
+    ]);
+    const { patch } = await undo(web, [versions[0]!, versions[3]!], { outcomes });
+    expect(operationsOf(patch()).filter(({ op }: { op: string }) => op !== 'test')).toEqual([
+      { op: 'replace', path: '/spec/containers/1/image', value: 'good' },
+    ]);
+  });
+
+  test('names a field that was changed again', async () => {
+    const result = await undo(web, [deployment('good'), deployment('bad'), deployment('other')]);
+    expect([result.reason, result.patch()]).toEqual(['conflict', undefined]);
+    expect(result.message).toContain(
+      'changed spec.containers[web].image. Correct it with kubectl.',
+    );
+  });
+
+  test('does not give an object back to an owner that is gone', async () => {
+    const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'Deployment', name: 'web', uid: web }];
+    const versions = [{ metadata: { ownerReferences } }, {}] as const;
+    expect((await undo('configmaps/shop/a', versions)).reason).toBe('owner-missing');
+    expect((await undo('configmaps/shop/a', versions, { live: { [web]: {} } })).reason).toBe(
+      'overwrite',
+    );
+  });
+
+  test('S20: shows the patch of a Secret only on request, and never as an argument of kubectl', async () => {
+    const secret = (a: string, b = '') => ({
+      kind: 'Secret',
+      metadata: { name: 'a' },
+      data: { a, b },
+    });
+    const versions = [secret('b2xk'), secret('bmV3'), secret('bmV3', 'eA==')] as const;
+    const hidden = await undo('secrets/shop/a', versions);
+    expect(hidden.message).toContain('--show-secrets');
+    expect(JSON.stringify([hidden.patch(), hidden.find('secrets/shop/a')?.verdict])).not.toMatch(
+      /b2xk|bmV3/,
+    );
+    const shown = await undo('secrets/shop/a', versions, { showsSecrets: true });
+    expect(shown.patch()).toMatch(
+      /^printf %s '.*b2xk.*' \| kubectl patch secrets.v1.\/a --type json --patch-file \/dev\/stdin$/,
+    );
+  });
+});
+
+describe('S39: an object that was replaced', () => {
+  const versions = [deployment('good'), deployment('bad', 1, { uid: 'new' })] as const;
+  const stored = { 'replicasets/shop/old': ownedBy(web) };
+
+  test('gets a patch, and keeps its UID even with --overwrite', async () => {
+    expect(operationsOf((await undo(web, versions)).patch())[0].value).toBe('new');
+    const { cluster, write } = await undo(web, versions, { overwrite: true });
+    await write();
+    expect(liveObject(cluster, web)).toMatchObject(deployment('good', 1, { uid: 'new' }));
+  });
+
+  test('does not get its old ReplicaSets back', async () => {
+    const { outcome } = await plan({ [web]: versions[0], ...stored }, { [web]: versions[1] });
+    expect(outcome('replicasets/shop/old')).toBe('recreated');
+  });
+
+  test('gets no patch for an immutable field, even with --force', async () => {
+    const other = { ...versions[1], spec: { selector: { app: 'other' } } };
+    const result = await undo(web, [versions[0], other], { force: true });
+    expect([result.reason, result.patch()]).toEqual(['irreversible', undefined]);
+  });
+});
+
+const set = (replicas: number, whenScaled = 'Delete', labels = {}) => ({
+  metadata: { name: 'db', labels },
+  spec: {
+    replicas,
+    volumeClaimTemplates: [{ metadata: { name: 'data' } }],
+    persistentVolumeClaimRetentionPolicy: { whenScaled },
+  },
+});
+const [db, claim] = ['statefulsets/shop/db', 'persistentvolumeclaims/shop/data-db-0'];
+const definitionKey = 'apiextensions.k8s.io/customresourcedefinitions/as.example.com';
+const definition = (storage: string, names: readonly string[], storedVersions = names) => ({
+  spec: { versions: names.map((name) => ({ name, storage: name === storage })) },
+  status: { storedVersions },
+});
+const sized = (storage: string) => ({ spec: { resources: { requests: { storage } } } });
+const bound = (uid: string) => ({ spec: { claimRef: { uid } }, status: { phase: 'Bound' } });
+
+test.each<[string, string, Value, Value]>([
+  ['stored in version v2', definitionKey, definition('v1', ['v1']), definition('v2', ['v1', 'v2'])],
+  [
+    'migrated away',
+    definitionKey,
+    definition('v1', ['v1', 'v2']),
+    definition('v2', ['v1', 'v2'], ['v2']),
+  ],
+  ['would shrink', claim, sized('1G'), sized('1000Mi')],
+  ['would lose it', 'persistentvolumes/v', bound('a'), bound('b')],
+  ['claims such as data-db-1', db, set(1), set(2)],
+  ['spec.podCIDR', 'minions/a', { spec: {} }, { spec: { podCIDR: '10.0.0.0/24' } }],
+  ['immutable', 'configmaps/shop/a', {}, { immutable: true }],
+])('S39: a harmful write is refused unless forced: %s', async (text, key, before, after) => {
+  expect(await undo(key, [before, after])).toMatchObject({
+    reason: 'irreversible',
+    message: expect.stringContaining(text),
+  });
+  expect((await plan({ [key]: before }, { [key]: after }, { overwrite: true })).outcome(key)).toBe(
+    'irreversible',
+  );
+  expect((await undo(key, [before, after], { force: true })).reason).toBe('overwrite');
+});
+
+test('S39: an object is refused in a version that its definition lacks', async () => {
+  const key = 'example.com/as/shop/a';
+  const live = { [definitionKey]: definition('v2', ['v2']) };
+  for (const [version, expected] of [
+    ['v1', 'version-missing'],
+    ['v2', 'create'],
+  ])
+    expect(
+      (await plan({ [key]: { apiVersion: `example.com/${version}` } }, live)).outcome(key),
+    ).toBe(expected);
+});
+
+describe('S39: a StatefulSet whose claims were deleted', () => {
+  const condemned = {
+    metadata: { ownerReferences: [{ kind: 'Pod', name: 'db-0', uid: 'pods/shop/db-0' }] },
+  };
+
+  test('is refused without them', async () => {
+    for (const live of [{}, { [claim]: condemned }])
+      expect((await undo(db, [set(1), set(0)], { live })).reason).toBe('dependent-missing');
+    expect((await undo(db, [set(1), set(0)], { force: true })).reason).toBe('overwrite');
+    expect((await undo(db, [set(1), set(0)], { live: { [claim]: {} } })).reason).toBe('overwrite');
+  });
+
+  test('follows them, although it owns them, and is not written if they are not', async () => {
+    const stored = { [claim]: ownedBy(db) };
+    const first = await undo(db, [set(1), set(0)], { stored });
+    await first.write();
+    expect(first.cluster.transactions).toEqual([[claim, db]]);
+    const second = await undo(db, [set(1), set(0)], { stored });
+    second.cluster.set({ [claim]: { metadata: { uid: 'new' } } });
+    await second.write();
+    expect(second.cluster.transactions).toEqual([]);
+  });
+
+  test('gets its patch only after them', async () => {
+    const versions = [set(1), set(0), set(0, 'Delete', { team: 'a' })] as const;
+    const { patch, write } = await undo(db, versions, { stored: { [claim]: {} } });
+    expect(patch()).toBeUndefined();
+    await write();
+    expect(patch()).toContain('/spec/replicas');
+  });
+
+  test('does not leave them to Kubernetes, like their pod', async () => {
+    const { outcome } = await plan({ [claim]: condemned, 'pods/shop/db-0': ownedBy(db) });
+    expect(outcome(claim)).toBe('owner-missing');
+  });
+});
