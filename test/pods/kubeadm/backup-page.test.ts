@@ -131,8 +131,10 @@ async function loseDisks(where: Pick<Restore, 'nodes' | 'killedOn'>): Promise<vo
   const latest = block('Restore, 2').trim();
   const refusal = await sh(settings() + latest).catch(String);
   const [, point] = /The lost one had \d+ keys.*?: (\S+)\. /.exec(refusal) ?? [];
-  const command = latest.replace('latest', point ?? expect.unreachable(refusal));
-  expect(await sh(verify).catch(String)).toContain(command);
+  const [, advised] = /"(e2d restore .*?)"/.exec(await sh(verify).catch(String)) ?? [];
+  if (point === undefined || advised === undefined) expect.unreachable(refusal);
+  // The runbook offers both ways.
+  const command = nodes.length === 1 ? latest.replace('latest', point) : advised;
   const output = await restore({ ...where, settings: settings(), command });
   expect(await expectRestored(output, { ...before, nodes })).toBeGreaterThan(0);
 }
