@@ -60,10 +60,7 @@ export class CheckedWriter {
   async assertNothingLost(): Promise<number> {
     const expected = [...this.#acknowledged];
     if (expected.length === 0) throw new Error(`No write was acknowledged: ${this.#lastError}`);
-    const stored = await waitUntil(() => this.#readRevisions(), {
-      what: 'the written keys can be read',
-      withinMs: 120_000,
-    });
+    const stored = await this.#readFromAny();
     const lost = expected.filter(([key, revision]) => stored.get(key) !== revision);
     if (lost.length === 0) return expected.length;
     const [key = '', revision] = lost[0] ?? [];
@@ -88,7 +85,7 @@ export class CheckedWriter {
     for (const { key } of discarded) this.#acknowledged.delete(key);
     await this.assertNothingLost();
     // A write that timed out may have been applied too.
-    const surplus = [...(await this.#readRevisions())].filter(
+    const surplus = [...(await this.#readFromAny())].filter(
       ([key, revision]) =>
         discarded.some((write) => write.key === key) ||
         (Number(revision) > restored && Number(revision) <= bumped),
@@ -100,6 +97,13 @@ export class CheckedWriter {
   async stop(): Promise<void> {
     this.#isRunning = false;
     await this.#loop;
+  }
+
+  #readFromAny(): Promise<Map<string, string>> {
+    return waitUntil(() => this.#readRevisions(), {
+      what: 'the written keys can be read',
+      withinMs: 120_000,
+    });
   }
 
   async #readRevisions(): Promise<Map<string, string>> {
