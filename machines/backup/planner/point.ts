@@ -1,14 +1,24 @@
+import { countOf } from '../../phrases.ts';
 import { eventBetween, type History } from '../graph/histories.ts';
 import { hasSnapshot } from '../graph/timeline.ts';
 import { describePointInTime, isBefore } from '../point-in-time.ts';
+import { restorePointName, utcSeconds } from '../snapshot-id.ts';
 import type { E2dEntry } from '../snapshot-order.ts';
 import { type Branch, branchesOf, decidingSnapshots } from './branches.ts';
 import { clockPeriodsOf, periodAt } from './clock-periods.ts';
 import { withoutDiverged } from './doubts.ts';
 import { type Answer, chooseBranch } from './forks.ts';
 import { gapBefore, nearestPoints, refusePoint, unusableReason } from './refusals.ts';
+import { replayPathFrom } from './runs.ts';
 import { type Bounds, boundsAt, logsForTime } from './time.ts';
-import type { Outcome, Refusal, Requester, RestoreRequest, StoreContents } from './types.ts';
+import type {
+  Outcome,
+  Refusal,
+  Requester,
+  RestorePlan,
+  RestoreRequest,
+  StoreContents,
+} from './types.ts';
 import { refuseDoubtful } from './unverified-end.ts';
 import {
   lowestId,
@@ -161,7 +171,22 @@ function planInView(
     point.kind === 'time'
       ? `${describePointInTime(point)} (revision ${revision})`
       : describePointInTime(point);
-  return planFor(target, view) ?? gapBefore(revision, pointText, view, point.kind === 'time');
+  const plan = planFor(target, view);
+  if (plan === null) return gapBefore(revision, pointText, view, point.kind === 'time');
+  return point.kind === 'time' ? withLastSecondWarning(plan, point.timeMs, view) : plan;
+}
+
+/** e2d prints the end of a range in whole seconds, and that time leaves out the last writes. */
+function withLastSecondWarning(plan: RestorePlan, timeMs: number, view: View): RestorePlan {
+  if (plan.entry.kind !== 'e2d') return plan;
+  const { revision, ranges } = replayPathFrom(plan.entry, view);
+  const last = ranges.at(-1)?.chain.segments.find((segment) => segment.last === revision);
+  const count = revision - (plan.revision ?? revision);
+  if (last?.seenMs !== timeMs || count <= 0) return plan;
+  const warning =
+    `This point leaves out the last ${countOf(count, 'write')} of the second ${utcSeconds(timeMs)}. ` +
+    `To restore all of that second, pass ${restorePointName(plan.entry.id, revision)} instead of a time.`;
+  return { ...plan, warnings: [...plan.warnings, warning] };
 }
 
 /**
