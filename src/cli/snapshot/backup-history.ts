@@ -144,6 +144,14 @@ function localStatus({ values, environment }: Session) {
 
 function lineageNamed(text: string, entries: readonly SnapshotEntry[]): string {
   if (hasLineage(entries, text)) return text;
+  if (text !== 'latest' && entries.length > 0 && !entries.some(({ id }) => id.startsWith(text))) {
+    const names = entries.filter(isE2dEntry).map(({ record }) => record.lineage);
+    const similar = names.find((name) => name.startsWith(text));
+    throw new E2dError(`Lineage "${text}" was not found.`, {
+      code: 'E2D_SNAPSHOT_UNKNOWN',
+      remedy: similar ? `Did you mean ${similar}?` : 'Run "e2d snapshot list" to see the lineages.',
+    });
+  }
   const entry = findEntry(entries, text);
   return isE2dEntry(entry) ? entry.record.lineage : text;
 }

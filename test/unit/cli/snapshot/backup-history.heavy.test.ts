@@ -40,6 +40,11 @@ beforeEach(async () => {
 const runSnapshot = (...args: readonly string[]) =>
   callE2d('snapshot', ...args, '--snapshot-backup-url', `file://${directory}`);
 
+test('an unknown lineage is not reported as a snapshot', async () => {
+  const { exit, err } = await runSnapshot('get-key', 'a', '--at', at(12), '--lineage', 'oa');
+  expect([exit, err]).toEqual([2, 'e2d: Lineage "oa" was not found.\nDid you mean oak?\n']);
+});
+
 describe('a time refers to the cluster’s state at that time, even after a rollback', () => {
   test.each([
     [12, 'of oak'],
