@@ -67,6 +67,14 @@ export function possibleOldQuorum(
   return [];
 }
 
+/** S2: `--yes` gives up old members that could form a quorum only with the point's own lineage. */
+export function isConfirmedByFlags(
+  flags: { readonly isYes: boolean; readonly lineage: string | null },
+  restore: { readonly oldQuorum: readonly NamedPeer[]; readonly lineage: string },
+): boolean {
+  return flags.isYes && (restore.oldQuorum.length === 0 || flags.lineage === restore.lineage);
+}
+
 /** Returns the most informative answer among a member's addresses. */
 export function answerOf(member: NamedPeer, probed: readonly ProbedPeer[]): PeerAnswer {
   const answers = probed

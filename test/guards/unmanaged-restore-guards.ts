@@ -28,6 +28,16 @@ export const unmanagedRestoreGuards: readonly Guard[] = [
     caughtBy: inDecisions('the old members that could form a quorum'),
   },
   {
+    id: 'S2-unmanaged-own-lineage',
+    rule: 'S2',
+    guard: "only the restore point's own lineage gives up old members that could form a quorum",
+    prevents: 'A script passes the lineage that status shows, and starts a second cluster.',
+    file: 'machines/unmanaged-restore/answers.ts',
+    find: 'flags.lineage === restore.lineage',
+    without: 'flags.lineage !== null',
+    caughtBy: inDecisions('--yes gives up a possible quorum'),
+  },
+  {
     id: 'S2-unmanaged-wiped-members',
     rule: 'S2',
     guard: "a running cluster decides the members only if it has the backup's keys",

@@ -41,7 +41,7 @@ export const restoreCommands: readonly Command[] = [
       lineage: option(text, {
         help:
           'current lineage ID, as shown by --dry-run; required with --yes. With --unmanaged, the ' +
-          "backup's lineage to restore from",
+          "restore point's lineage; required with --yes only if old members could form a quorum",
       }),
       unmanaged: option(toggle, {
         help: "restore this machine's member of an etcd that e2d does not run",

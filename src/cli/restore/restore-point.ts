@@ -33,7 +33,7 @@ export function requestOf(invocation: Invocation, { listing }: BackupReader): Re
 /** Pins a command to one restore point, so that running it later does not pick a newer one. */
 export function pinnedTo(name: string, invocation: Invocation): Invocation {
   const given = invocation.flags.given.filter(({ option }) => !(option in pointInTimeFlags));
-  return { ...invocation, args: [name], flags: { ...invocation.flags, given } };
+  return { ...invocation, args: [name], argument: name, flags: { ...invocation.flags, given } };
 }
 
 /** S15: names the restorable data that a restore gives up, and how to keep it instead. */

@@ -78,7 +78,7 @@ function save(output: string, invocation: Invocation, hangUp: AbortSignal): Prom
     const get = isOn('as-stored', invocation) ? getStored : getPlanned;
     const { id, point, verification, ...written } = await get(context)
       .catch((error: unknown) => {
-        throw withCommands(error, invocation);
+        throw pointInTimeOf(invocation) === null ? error : withCommands(error, invocation);
       })
       .finally(() => progress.end());
     if (isOn('json', invocation)) {
@@ -95,13 +95,16 @@ function save(output: string, invocation: Invocation, hangUp: AbortSignal): Prom
   });
 }
 
-/** If a time or revision is refused, adds the full command for each point that the error offers. */
-export function withCommands(error: unknown, invocation: Invocation): unknown {
+/** Adds the full command for each point that an error offers, `without` these options. */
+export function withCommands(
+  error: unknown,
+  invocation: Invocation,
+  without: readonly string[] = [],
+): unknown {
   if (!(error instanceof E2dError) || error.restorePoints.length === 0) return error;
-  if (pointInTimeOf(invocation) === null) return error;
   const { message, code, remedy = '', restorePoints, cause } = error;
   const commands = restorePoints.map(
-    (name) => `\n  ${commandLineWith('', pinnedTo(name, invocation)).trimEnd()}`,
+    (name) => `\n  ${commandLineWith('', pinnedTo(name, invocation), without).trimEnd()}`,
   );
   const advice = `${remedy} Run${commands.length > 1 ? ' one of' : ''}:${commands.join('')}`;
   return new E2dError(message, { code, remedy: advice, restorePoints, cause });

@@ -18,6 +18,23 @@ const comparisonTimeoutMs = 15_000;
 const waitMs = { atMost: 300_000, betweenChecks: 500 };
 
 export async function run(invocation: Invocation): Promise<number> {
+  let exit: number | undefined;
+  try {
+    exit = await showStatus(invocation);
+    return exit;
+  } finally {
+    // A probe that passes has no reason to read this machine's units and manifests.
+    if (exit !== exitCodeOf.well || !isOn('check', invocation)) {
+      const { unfinishedRestoreWarnings } = await import(
+        '../../cluster/unmanaged-restore/unfinished.ts'
+      );
+      for (const warning of await unfinishedRestoreWarnings())
+        invocation.terminal.err(`Warning: ${warning}\n`);
+    }
+  }
+}
+
+async function showStatus(invocation: Invocation): Promise<number> {
   const checkFlags = ['check', 'wait', 'cluster', 'watch'].filter((name) => isOn(name, invocation));
   if (checkFlags.length === 0) {
     const { node, timeoutMs } = await resolveTargetNode(invocation);

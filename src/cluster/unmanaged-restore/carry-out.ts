@@ -6,8 +6,10 @@ import {
   hasServed,
   isOfCluster,
   type PeerAnswer,
+  type ProbedPeer,
   peersInTheWay,
 } from '../../../machines/unmanaged-restore/answers.ts';
+import { sharesAddress } from '../../../machines/unmanaged-restore/members.ts';
 import { systemClock } from '../../base/clock/clock.ts';
 import { pause } from '../../base/clock/pause.ts';
 import { holdUnit } from './etcd-service.ts';
@@ -15,7 +17,7 @@ import { blockEtcd, isStaged, moveDataIn, moveDataOut, unblockEtcd } from './exc
 import type { PeerProbe } from './probe-peers.ts';
 import { hasReached, type RestoreRecord, type Stage, writeRecord } from './record.ts';
 import { runningPrograms, withdrawManifest } from './static-pods.ts';
-import { isEtcdRunning, isKubeletRunning, startMember } from './supervise.ts';
+import { forcesNewCluster, isEtcdRunning, isKubeletRunning, startMember } from './supervise.ts';
 
 export interface RestoreHost {
   readonly probe: PeerProbe;
@@ -39,6 +41,9 @@ export async function carryOut(confirmed: RestoreRecord, host: RestoreHost): Pro
     await unblockEtcd(member);
     if (member.supervisor.kind !== 'other') {
       await waitUntilClear(host, () => otherClusterIn(record, host));
+      // Holding the unit has made systemd read its files again.
+      if (await forcesNewCluster(member, host.signal))
+        throw new Error('etcd is now configured with --force-new-cluster. Remove that flag');
       host.say('Starting etcd.');
       await startMember(record);
     }
@@ -49,10 +54,11 @@ export async function carryOut(confirmed: RestoreRecord, host: RestoreHost): Pro
   return outcome;
 }
 
-/** Stops the member, and replaces its data. etcd stays stopped. */
+/** Stops the member, and replaces its data, up to the stage `last`. etcd stays stopped. */
 export async function exchangeData(
   confirmed: RestoreRecord,
   host: RestoreHost,
+  last: Stage = 'installed',
 ): Promise<RestoreRecord> {
   const steps: readonly (readonly [Stage, (record: RestoreRecord) => Promise<void>])[] = [
     ['stopped', (record) => stopMember(record, host)],
@@ -61,7 +67,9 @@ export async function exchangeData(
   ];
   let record = confirmed;
   for (const [stage, step] of steps) {
-    if (hasReached(record, stage)) continue;
+    if (hasReached(record, stage) || hasReached(record, last)) continue;
+    // An operator may have started etcd since an earlier attempt stopped it.
+    if (stage !== 'stopped' && (await isEtcdRunning(record.member))) await stopMember(record, host);
     await step(record);
     record = await writeRecord({ ...record, stage });
   }
@@ -71,7 +79,7 @@ export async function exchangeData(
 /** Kubernetes requires that the API server stops before etcd does. */
 async function stopMember(record: RestoreRecord, host: RestoreHost): Promise<void> {
   const { member, manifests } = record;
-  if (!(await isStaged(record)))
+  if (record.stage === 'confirmed' && !(await isStaged(record)))
     throw new Error(`the data in ${member.dataDir}/${record.incoming} is missing`);
   if (manifests.controlPlane.length > 0) host.say('Stopping the control plane.');
   await stopPods(manifests.controlPlane, host);
@@ -106,11 +114,26 @@ async function otherClusterIn(record: RestoreRecord, { probe }: RestoreHost) {
   );
   if (others.length === 0) return null;
   const list = others.map(({ name, url, answer }) => `${name} (${url}, ${describeAnswer(answer)})`);
-  const advice =
-    record.kind === 'restore'
-      ? 'Run the command above on each member, and stop any other etcd permanently.'
-      : 'Call the restore off there too.';
-  return `Waiting for ${joinWithAnd(list)} to stop. ${advice}`;
+  return `Waiting for ${joinWithAnd(list)} to stop. ${adviceOn(others, record)}`;
+}
+
+function adviceOn(inTheWay: readonly ProbedPeer[], { kind, members, old }: RestoreRecord): string {
+  if (kind === 'call-off') return 'Call the restore off there too.';
+  const listed = inTheWay.filter(({ url }) =>
+    members.some((one) => sharesAddress(one, { peerUrls: [url] })),
+  );
+  const mayBeRestored = listed.some(
+    ({ answer }) => answer.kind === 'etcd' && answer.clusterId !== old?.clusterId,
+  );
+  return [
+    mayBeRestored &&
+      'If another command has already restored a member, leave that member running: press Ctrl-C, ' +
+        'and run the command that it printed here.',
+    listed.length > 0 && 'Run the command above on each member that is not restored yet.',
+    listed.length < inTheWay.length && 'Permanently stop each etcd that is left out.',
+  ]
+    .filter(Boolean)
+    .join(' ');
 }
 
 export function describeAnswer(answer: PeerAnswer): string {

@@ -21,11 +21,9 @@ export async function possibleEtcdUnits(signal: AbortSignal): Promise<readonly s
   // The instances of a template have no files of their own.
   const args = ['list-units', '--all', '--plain', '--no-legend', '--type=service', '*etcd*'];
   const loaded = (await systemctl(args, signal)).match(/^\S+/gm) ?? [];
-  const held: string[] = [];
-  for (const name of await readdir(unitDirectory).catch(() => [])) {
-    const unit = name.replace(/\.d$/, '');
-    if (unit !== name && (await heldMember(unit)) !== null) held.push(unit);
-  }
+  const held = (await heldMembers()).flatMap(({ supervisor }) =>
+    supervisor.kind === 'unit' ? supervisor.name : [],
+  );
   const names = [...(await unitsMentioningEtcd()), ...loaded, ...held];
   // An alias, such as Debian's etcd2.service, has the ID of its unit.
   if (names.length === 0) return [];
@@ -111,7 +109,7 @@ export async function holdUnit(unit: string, member: UnmanagedMember): Promise<v
   const path = holdPathOf(unit);
   await mkdir(dirname(path), { recursive: true });
   // The flags of an etcd that a script starts cannot be found again once it has stopped.
-  const text = `# "e2d restore --unmanaged" has stopped this etcd. Run that command again to continue.
+  const text = `# "e2d restore --unmanaged" has stopped this etcd. "e2d status" shows how to continue.
 # member ${JSON.stringify(member)}
 [Unit]
 AssertPathExists=!${unitText(path)}
@@ -123,6 +121,13 @@ AssertPathExists=!${unitText(path)}
   await syncDirectory(unitDirectory);
   await systemctl(['daemon-reload'], neverAborts);
   await systemctl(['stop', '--no-block', unit], neverAborts);
+}
+
+/** Lists the members whose units a restore keeps from starting. */
+export async function heldMembers(): Promise<readonly UnmanagedMember[]> {
+  const names = await readdir(unitDirectory).catch(() => []);
+  const units = names.flatMap((name) => /^(.+)\.d$/.exec(name)?.[1] ?? []);
+  return (await Promise.all(units.map(heldMember))).flatMap((one) => one ?? []);
 }
 
 async function heldMember(unit: string): Promise<UnmanagedMember | null> {

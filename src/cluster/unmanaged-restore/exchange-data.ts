@@ -1,8 +1,9 @@
 import { mkdir, readdir, rename, rm, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { hasMember, linkTarget } from '../../adapters/etcd/data-dir/member-layout.ts';
+import { hasMember, linkTarget, timeInName } from '../../adapters/etcd/data-dir/member-layout.ts';
 import { settleMember } from '../../adapters/etcd/data-dir/mounted-member.ts';
 import { moveIntoPlace, moveMemberTo } from '../../adapters/etcd/data-dir/move-aside.ts';
+import { systemClock } from '../../base/clock/clock.ts';
 import { writeFileAtomically } from '../../base/files/atomic-file.ts';
 import { copyTree } from '../../base/files/copy-tree.ts';
 import { isFile, isTaken } from '../../base/files/exists.ts';
@@ -10,9 +11,9 @@ import { nullIfMissing } from '../../base/files/missing.ts';
 import { syncDirectory } from '../../base/files/sync-directory.ts';
 import { restoreFailedError } from '../restore/offline/tool-failure.ts';
 import { readLocalOwner } from './local-cluster.ts';
-import { databaseOf, type UnmanagedMember } from './member.ts';
+import { databaseOf, type UnmanagedMember, walOf } from './member.ts';
 import { give, giveTree } from './owner.ts';
-import type { RestoreRecord } from './record.ts';
+import { hasReached, type RestoreRecord } from './record.ts';
 
 /** Moves a built `member` directory to `place`, with its WAL on the disk where etcd needs it. */
 export async function stageData(built: string, place: string, member: UnmanagedMember) {
@@ -31,6 +32,25 @@ export async function stageData(built: string, place: string, member: UnmanagedM
 
 export function isStaged({ member, incoming }: RestoreRecord): Promise<boolean> {
   return isFile(join(member.dataDir, incoming, 'snap', 'db'));
+}
+
+/** Tells whether the data to install was deleted, completely or in part, before it was in place. */
+export async function hasLostIncoming(record: RestoreRecord): Promise<boolean> {
+  if (hasReached(record, 'installed')) return false;
+  const { member, incoming } = record;
+  const mayHaveMoved = record.stage === 'cleared';
+  // A separate WAL, which has the cluster ID, moves last.
+  const { clusterId } = (await readLocalOwner(member)) ?? record;
+  const isInPlace =
+    mayHaveMoved &&
+    clusterId === record.clusterId &&
+    (await hasMember(member.dataDir)) &&
+    (await isFile(databaseOf(member)));
+  if (!isInPlace && !(await isStaged(record))) return true;
+  const staged =
+    member.walDir === null ? join(member.dataDir, incoming, 'wal') : join(member.walDir, incoming);
+  const places = [staged, ...(mayHaveMoved ? [walOf(member)] : [])];
+  return (await Promise.all(places.map(walFilesIn))).flat().length === 0;
 }
 
 /** A link moves aside with the old data, so the restored data does not reach the link's disk. */
@@ -76,9 +96,16 @@ export async function moveDataOut({ member, outgoing }: RestoreRecord): Promise<
 }
 
 /** Installs the incoming data, and checks it. It can be repeated. */
-export async function moveDataIn({ member, incoming, clusterId }: RestoreRecord): Promise<void> {
+export async function moveDataIn(record: RestoreRecord): Promise<void> {
+  const { member, incoming, clusterId, kind } = record;
   const { dataDir, walDir, owner } = member;
   await settleMember(join(dataDir, 'member'));
+  // An etcd that an operator started meanwhile has created data of its own.
+  if ((await isStaged(record)) && (await hasData(member)))
+    await moveDataOut({
+      ...record,
+      outgoing: `member.during-${kind}.${timeInName(systemClock.wallTime())}`,
+    });
   if (await isTaken(join(dataDir, incoming))) await moveIntoPlace(join(dataDir, incoming), dataDir);
   if (walDir !== null) {
     await moveWalFiles(join(walDir, incoming), walDir);

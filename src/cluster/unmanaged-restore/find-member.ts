@@ -44,7 +44,7 @@ export async function findMember(
   if (base === null) {
     throw needsFlag(
       'Cannot find an etcd process, static pod or systemd unit that shows its data directory.',
-      'Run this command as root, or pass --data-dir and --name.',
+      `${process.geteuid?.() === 0 ? 'Pass' : 'Run this command as root, or pass'} --data-dir and --name.`,
     );
   }
   const { unit, manifest } = request;

@@ -39,11 +39,18 @@ export function readLocalOwner(member: UnmanagedMember) {
   return readOwner(walOf(member)).catch(() => null);
 }
 
-/** Describes the cluster of this machine's data. Also returns the member's own addresses in it. */
+export interface LocalData extends LocalCluster {
+  /** This machine's member, as its data lists it. */
+  readonly own: NamedPeer | null;
+  /** Null if its database cannot be read. */
+  readonly keyCount: number | null;
+}
+
+/** Describes the cluster of this machine's data. */
 export async function readLocalCluster(
   member: UnmanagedMember,
   { answer, keys }: { readonly answer: PeerAnswer; readonly keys: PointKeys },
-): Promise<(LocalCluster & { readonly own: NamedPeer | null }) | null> {
+): Promise<LocalData | null> {
   const owner = await readLocalOwner(member);
   const database = databaseOf(member);
   const clusterId = owner?.clusterId ?? (answer.kind === 'etcd' ? answer.clusterId : null);
@@ -51,22 +58,23 @@ export async function readLocalCluster(
   const stored = (await retried(() => readDatabaseMembers(database))) ?? [];
   const isRunning = answer.kind === 'etcd' && answer.clusterId === clusterId;
   const voters = isRunning ? answer.members.filter(({ learner }) => !learner) : stored;
+  const compared = await retried(() => compareKeys(database, keys));
   return {
     clusterId,
     isRunning,
     voters: voters.filter(({ name }) => name !== ''),
     own: stored.find(({ id }) => id === owner?.memberId) ?? null,
     revision: (await retried(() => readDatabaseEnd(database)))?.revision ?? null,
-    hasBackupKeys: await retried(() => hasKeys(database, keys)),
+    ...(compared ?? { hasBackupKeys: null, keyCount: null }),
   };
 }
 
 /** An installer writes a few keys identically, so a tenth of them must match. */
-async function hasKeys(database: string, { marks }: PointKeys): Promise<boolean> {
-  const query = { revision: Infinity, isWanted: (key: string) => marks.has(key), keep: markOf };
+async function compareKeys(database: string, { marks }: PointKeys) {
+  const query = { revision: Infinity, isWanted: () => true, keep: markOf };
   const { versions } = await readVersionsAt(database, query);
   const same = [...versions].filter(([key, mark]) => marks.get(key) === mark).length;
-  return same > 0 && same * 10 >= marks.size;
+  return { hasBackupKeys: same > 0 && same * 10 >= marks.size, keyCount: versions.size };
 }
 
 /** A running etcd may reuse a page during the read. Damage may be the reason for the restore. */

@@ -40,6 +40,7 @@ export type UnmanagedMember = Readonly<z.infer<typeof memberSchema>>;
 export type Owner = z.infer<typeof ownerSchema>;
 
 const defaultPeerUrl = 'http://localhost:2380';
+const etcdQuotaBytes = 2 * 1024 ** 3;
 const defaultClientUrl = 'http://localhost:2379';
 
 /** Describes a member by its etcd flags. `hostPath` translates the paths in them. */
@@ -68,7 +69,7 @@ export function memberFromFlags(
       certificate: pathOf('peer-client-cert-file', 'peer-cert-file'),
       key: pathOf('peer-client-key-file', 'peer-key-file'),
     },
-    quotaBytes: Number(flags.get('quota-backend-bytes')) || 0,
+    quotaBytes: Number(flags.get('quota-backend-bytes')) || etcdQuotaBytes,
     forcesNewCluster: isSwitchedOn(flags.get('force-new-cluster') ?? 'false'),
     ...rest,
   };

@@ -72,7 +72,9 @@ export function hasReached({ stage }: RestoreRecord, wanted: Stage): boolean {
 /** Tells whether no client has used the data of a restore, because it never got quorum. */
 export async function isUnused(record: RestoreRecord | null): Promise<boolean> {
   if (record?.kind !== 'restore' || !hasReached(record, 'stopped')) return false;
-  if (record.stage !== 'started') return record.stage !== 'finished';
+  if (!hasReached(record, 'installed')) return true;
+  if (record.stage === 'finished') return false;
+  // etcd may have started before the record says so, for example by hand.
   const end = await readDatabaseEnd(databaseOf(record.member)).catch(() => null);
   return end?.revision === record.point.finalRevision;
 }

@@ -7,7 +7,7 @@ import { isFile } from '../../base/files/exists.ts';
 import { neverAborts } from '../adoption/restart.ts';
 import { propertyOf, systemctl } from '../adoption/systemd.ts';
 import { isLocked } from '../restore/offline/is-locked.ts';
-import { dependentsOf, isUnitStopped, releaseUnit } from './etcd-service.ts';
+import { dependentsOf, isUnitStopped, memberOfUnit, releaseUnit } from './etcd-service.ts';
 import { needsFlag } from './find-member.ts';
 import { databaseOf, type UnmanagedMember } from './member.ts';
 import type { RestoreRecord } from './record.ts';
@@ -51,6 +51,13 @@ export async function requireSupervisor({ supervisor }: UnmanagedMember, signal:
   if (supervisor.kind !== 'manifest') return;
   if ((await isFile(supervisor.path)) || (await isFile(stoppedPathOf(supervisor.path)))) return;
   throw needsFlag(`${supervisor.path} does not exist.`, "Pass etcd's manifest with --manifest.");
+}
+
+/** The unit may have changed since the running etcd started. */
+export async function forcesNewCluster(member: UnmanagedMember, signal: AbortSignal) {
+  const { supervisor } = member;
+  const next = supervisor.kind === 'unit' ? await memberOfUnit(supervisor.name, signal) : null;
+  return (next ?? member).forcesNewCluster;
 }
 
 /** The lock also shows an etcd in a container, whose paths differ. */

@@ -40,7 +40,7 @@ export async function restore({ settings, command, nodes = ['n1'], killedOn = []
     if (others.length === 0) return;
     const screen = () => readFileSync(homePath(first, 'screen'), 'utf8');
     const line = await waitUntil(
-      async () => /Leave this one running.*\s+(e2d restore .*)/.exec(screen())?.[1],
+      async () => /Do not interrupt this command.*\s+(e2d restore .*)/.exec(screen())?.[1],
       { what: 'the command for the others is printed', withinMs: 600_000, explain: screen },
     );
     await Promise.all(others.map((node) => run(line, node)));
@@ -54,7 +54,7 @@ async function killAtEachStep(settings: string, command: string, node: string): 
   const list = homePath(node, 'killed-after');
   const killedAfter = () => readFileSync(list, 'utf8').split('\n').slice(0, -1);
   writeFileSync(list, '');
-  const lines = `${settings}export NODE_OPTIONS=--require=/root/kill.cjs\n${confirming(command)}`;
+  const lines = `${settings}export NODE_OPTIONS=--require=$HOME/kill.cjs\n${confirming(command)}`;
   let output = '';
   for (let kills = 0; killedAfter().at(-1) !== 'finished'; kills += 1) {
     output += await sh(lines, node).catch(String);

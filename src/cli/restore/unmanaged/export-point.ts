@@ -3,6 +3,7 @@ import { revisionBumpFor } from '../../../../machines/backup/revision-bump.ts';
 import { isE2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import { revisionJump } from '../../../../machines/backup/stored-lineage.ts';
+import { largest } from '../../../../machines/plain-data.ts';
 import { votersOf } from '../../../../machines/quorum.ts';
 import type { OldCluster } from '../../../../machines/unmanaged-restore/answers.ts';
 import type { PointCluster } from '../../../../machines/unmanaged-restore/members.ts';
@@ -10,7 +11,10 @@ import { readDatabaseMembers } from '../../../adapters/etcd/data-dir/database-me
 import { runWithPlan } from '../../../cluster/backup/change-log/follow-plan.ts';
 import { nameOfPlan } from '../../../cluster/backup/change-log/point-names.ts';
 import { restoreTargetFor } from '../../../cluster/backup/listing/restorable-points.ts';
-import { laterChangesWarnings } from '../../../cluster/recovery/restore-point.ts';
+import {
+  laterChangesWarnings,
+  newestListedRevision,
+} from '../../../cluster/recovery/restore-point.ts';
 import { describeVerification } from '../../../cluster/restore/describe-verification.ts';
 import { needsFlag } from '../../../cluster/unmanaged-restore/find-member.ts';
 import { type PointKeys, readPointKeys } from '../../../cluster/unmanaged-restore/local-cluster.ts';
@@ -22,6 +26,7 @@ import { type BuildRequest, buildExport } from '../../snapshot/build-export.ts';
 import { describePlan, withCommands } from '../../snapshot/get.ts';
 import { printWarnings, type StoreSession } from '../../snapshot/session.ts';
 import { requestOf } from '../restore-point.ts';
+import { givenFlag } from './request.ts';
 
 /** A restore point, exported as a verified database with a bumped revision. */
 export interface ExportedPoint extends PointCluster {
@@ -37,9 +42,13 @@ export interface ExportedPoint extends PointCluster {
   readonly finalRevision: number;
   /** The highest revision in the backup store or in this machine's data. */
   readonly highestRevision: number;
+  /** The last revision that the backup store has of the point's lineage. */
+  readonly backedUpRevision: number;
   /** The cluster as the newest snapshot of the lineage has it. */
   readonly lastKnown: readonly OldCluster[];
   readonly storeUrl: string;
+  /** All snapshots that e2d has written to the backup store. */
+  readonly records: readonly SnapshotRecord[];
 }
 
 /** Exports the requested point to the file `to`, as `e2d snapshot get` does. */
@@ -58,6 +67,15 @@ export async function exportPoint(
   const progress = byteProgress(invocation.terminal);
   const build = async (plan: RestorePlan): Promise<ExportedPoint> => {
     const { entry } = plan;
+    const record = isE2dEntry(entry) ? entry.record : null;
+    const isById = query.request.kind === 'snapshot' || query.request.from !== undefined;
+    // Otherwise the lineage selects a cluster, and the point can be in one of its earlier lineages.
+    if (isById && record && givenFlag('lineage', invocation) && record.lineage !== lineage) {
+      throw needsFlag(
+        `${nameOfPlan(plan)} is of lineage ${record.lineage}, but --lineage names ${lineage}.`,
+        'Check that this is the right restore point. Then correct --lineage, or leave it out.',
+      );
+    }
     printWarnings([...plan.warnings, ...(await laterChangesWarnings(plan, backup))], invocation);
     const revisions = { revision: 0, highestRevision: 0, finalRevision: 0 };
     // S5: the member may be ahead of the backup store, by a whole earlier restore.
@@ -85,10 +103,9 @@ export async function exportPoint(
       onDefragment: (doneBytes, totalBytes) =>
         progress.show({ what: 'Defragmenting', doneBytes, totalBytes }),
     });
-    const record = isE2dEntry(entry) ? entry.record : null;
-    const sameLineage = backup.listing.entries
-      .filter(isE2dEntry)
-      .filter((one) => one.record.lineage === record?.lineage)
+    const records = backup.listing.entries.filter(isE2dEntry).map((one) => one.record);
+    const sameLineage = records
+      .filter((one) => one.lineage === record?.lineage)
       .sort((a, b) => a.takenAt.localeCompare(b.takenAt));
     return {
       ...(record ? clusterOf(record) : { clusterId: null, voters: await readDatabaseMembers(to) }),
@@ -100,13 +117,19 @@ export async function exportPoint(
       verification: describeVerification(verifiedRevision, plan.revision),
       keys: await readPointKeys(to),
       sizeBytes,
-      lastKnown: sameLineage.slice(-1).map((newest) => clusterOf(newest.record)),
+      lastKnown: sameLineage.slice(-1).map(clusterOf),
+      records,
+      backedUpRevision: largest(
+        [revisions.revision, ...sameLineage.map(({ revision }) => revision)],
+        newestListedRevision(record?.lineage ?? '', backup),
+      ),
       storeUrl: snapshots.config.url,
     };
   };
   return runWithPlan(backup, query, build)
     .catch((error: unknown) => {
-      throw withCommands(error, invocation);
+      // An offered point may be of another lineage.
+      throw withCommands(error, invocation, ['lineage']);
     })
     .finally(() => progress.end());
 }

@@ -14,11 +14,11 @@ import {
   areDistinct,
   chooseMembers,
   initialClusterOf,
-  type LocalCluster,
   type NamedPeer,
   parseInitialCluster,
   sharesAddress,
 } from '../../../../machines/unmanaged-restore/members.ts';
+import { wrongBackupWarning } from '../../../../machines/unmanaged-restore/wrong-backup.ts';
 import { findOnPath, pinOf } from '../../../adapters/etcd/binaries/find.ts';
 import { readDatabaseEnd } from '../../../adapters/etcd/data-dir/database-end.ts';
 import { requireSpaceForFile } from '../../../cluster/backup/snapshots/disk-space.ts';
@@ -29,7 +29,10 @@ import { refuseNewerSnapshot } from '../../../cluster/restore/refuse-newer.ts';
 import type { RestoreHost } from '../../../cluster/unmanaged-restore/carry-out.ts';
 import { stageData } from '../../../cluster/unmanaged-restore/exchange-data.ts';
 import { needsFlag } from '../../../cluster/unmanaged-restore/find-member.ts';
-import { readLocalCluster } from '../../../cluster/unmanaged-restore/local-cluster.ts';
+import {
+  type LocalData,
+  readLocalCluster,
+} from '../../../cluster/unmanaged-restore/local-cluster.ts';
 import { databaseOf, type UnmanagedMember } from '../../../cluster/unmanaged-restore/member.ts';
 import {
   hasReached,
@@ -42,7 +45,7 @@ import type { Session } from '../../session.ts';
 import { etcdMinorOf, locateEtcdFor } from '../../snapshot/locate-etcd.ts';
 import { withStore } from '../../snapshot/session.ts';
 import { type ExportedPoint, exportPoint } from './export-point.ts';
-import { givenFlag, pinned } from './request.ts';
+import { givenFlag, lineageOf, pinned } from './request.ts';
 
 export interface RestoreContext {
   readonly member: UnmanagedMember;
@@ -57,12 +60,16 @@ export interface RestoreContext {
 export interface PreparedRestore
   extends Pick<RestoreRecord, 'own' | 'members' | 'peers' | 'incoming' | 'clusterId'> {
   readonly point: ExportedPoint;
-  readonly local: LocalCluster | null;
+  readonly local: LocalData | null;
   readonly membersFrom: 'point' | 'running' | 'flag';
   readonly probed: readonly ProbedPeer[];
   /** S2: old voters that could still form a quorum. */
   readonly oldQuorum: readonly NamedPeer[];
   readonly etcdVersion: string;
+  /** False if another member has printed the command. */
+  readonly isFirst: boolean;
+  /** Set if the backup may be of another cluster. */
+  readonly wrongBackup: string | null;
   /** The command that gives identical data on any machine. */
   readonly pinned: Invocation;
 }
@@ -111,11 +118,15 @@ export async function prepareRestore(context: RestoreContext): Promise<PreparedR
   const peers = [...members, ...old.flatMap(({ voters }) => voters), ...inherited];
   const probed = await host.probe.all(peers.sort(byName));
   refuseUsedCommand({ point, local, own, clusterId, probed });
+  const isRestored = earlier?.kind === 'restore' && earlier.clusterId === local?.clusterId;
+  const restoredFrom = isRestored ? lineageOf(earlier) : null;
   return {
     ...{ point, local, own, members, membersFrom, incoming, clusterId, probed },
     peers: probed.map(({ name, url }) => ({ name, peerUrls: [url] })),
     oldQuorum: possibleOldQuorum(old, { clusterId, members, own }, probed),
     etcdVersion: binaries.version,
+    isFirst: givenFlag('initial-cluster-token', invocation) === null,
+    wrongBackup: wrongBackupWarning({ point, local, records: point.records, restoredFrom }),
     pinned: pinned(invocation, point.name, {
       lineage: point.lineage,
       'initial-cluster': initialClusterOf(members),
@@ -134,7 +145,7 @@ function etcdTokenFor(token: string, { entry, revision, finalRevision, keys }: E
 
 function membersFor(
   point: ExportedPoint,
-  local: LocalCluster | null,
+  local: LocalData | null,
   invocation: Invocation,
 ): Pick<PreparedRestore, 'members' | 'membersFrom'> {
   const given = givenFlag('initial-cluster', invocation);
@@ -224,7 +235,8 @@ function refuseUsedCommand({
   probed,
 }: Pick<PreparedRestore, 'point' | 'local' | 'own' | 'clusterId' | 'probed'>): void {
   const afresh =
-    'To restore the whole cluster again, leave out --initial-cluster-token and --final-revision.';
+    'To restore the whole cluster again and discard its writes, leave out ' +
+    '--initial-cluster-token and --final-revision.';
   const hasRun = probed.some(({ answer }) => hasServed(own, clusterId, answer));
   if (hasRun || local?.clusterId === clusterId) {
     throw refused(
@@ -238,6 +250,7 @@ function refuseUsedCommand({
   throw refused(
     `--final-revision ${finalRevision} is not above revision ${highestRevision}, which clients ` +
       'may have seen (S5).',
-    `If other members were restored with this command, start them first. ${afresh}`,
+    'If this member is already restored, "e2d restore --unmanaged" shows the command for the ' +
+      `others. If other members were restored with this command, start them first. ${afresh}`,
   );
 }

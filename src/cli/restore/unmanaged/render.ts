@@ -1,12 +1,14 @@
 import { basename, join } from 'node:path';
 import { countOf, joinWithAnd } from '../../../../machines/phrases.ts';
 import { quorumOf } from '../../../../machines/quorum.ts';
+import { shellWords } from '../../../../machines/shell-quote.ts';
 import {
   answerOf,
   isOfCluster,
   peersInTheWay,
 } from '../../../../machines/unmanaged-restore/answers.ts';
 import { type NamedPeer, sharesAddress } from '../../../../machines/unmanaged-restore/members.ts';
+import { wasWipedInPlace } from '../../../../machines/unmanaged-restore/wrong-backup.ts';
 import { describeAnswer, type Outcome } from '../../../cluster/unmanaged-restore/carry-out.ts';
 import type { UnmanagedMember } from '../../../cluster/unmanaged-restore/member.ts';
 import type { RestoreRecord } from '../../../cluster/unmanaged-restore/record.ts';
@@ -19,7 +21,7 @@ const memberSources = {
   flag: 'from --initial-cluster',
 };
 
-const textOf = (lines: readonly string[]) => `${lines.join('\n')}\n`;
+const joinLines = (lines: readonly string[]) => `${lines.join('\n')}\n`;
 const namesOf = (members: readonly Pick<NamedPeer, 'name'>[]) =>
   joinWithAnd([...new Set(members.map(({ name }) => name))].sort());
 
@@ -27,25 +29,41 @@ export function renderPreview(prepared: PreparedRestore, record: RestoreRecord):
   const { point, own, members, membersFrom, probed, clusterId, etcdVersion } = prepared;
   const { member } = record;
   const describe = (one: NamedPeer) =>
-    `  ${one.name} at ${one.peerUrls.join()}: ${describeAnswer(answerOf(one, probed))}`;
+    `  ${one.name} at ${one.peerUrls.join()} (now: ${describeAnswer(answerOf(one, probed))})`;
   const leftOut = prepared.peers.filter((peer) => !members.some((one) => sharesAddress(one, peer)));
   const owner = member.owner === null ? '' : `, owner ${member.owner.uid}:${member.owner.gid}`;
-  return textOf([
+  const restored = members.filter((one) => isOfCluster(answerOf(one, probed), clusterId));
+  // The revisions of a wiped etcd start again, so its writes may be below the restore point's.
+  const current = prepared.local?.hasBackupKeys === false ? 'all that etcd has now, and ' : '';
+  return joinLines([
     `Restore point: ${point.name}`,
     `  ${point.description}`,
     `  ${countOf(point.keys.count, 'key')}, ${point.verification}`,
     `  lineage ${point.lineage}`,
     `This member: ${own.name} in ${member.dataDir}, etcd ${member.version ?? etcdVersion}${owner}`,
+    ...describeLocal(prepared),
     `New cluster: ${clusterId}, starting at revision ${point.finalRevision}`,
     `Members, ${memberSources[membersFrom]}:`,
     ...members.map(describe),
     ...(leftOut.length === 0 ? [] : ['Left out, and must stay stopped:', ...leftOut.map(describe)]),
-    `Will be discarded: every write after revision ${point.revision}.`,
+    `Will be discarded: ${current}every write after revision ${point.revision}` +
+      `${restored.length === 0 ? '' : ' that the old cluster made'}.`,
+    ...(restored.length === 0
+      ? []
+      : [
+          `Already restored: ${namesOf(restored)}. ${own.name} will join, and their new writes are kept.`,
+        ]),
     describeStop(record),
     record.old === null
       ? 'This member has no data now.'
       : `The old data will be kept in ${placesOf(member, record.old.place)}.`,
   ]);
+}
+
+function describeLocal({ local }: PreparedRestore): string[] {
+  if (local === null || local.keyCount === null) return [];
+  const revision = local.revision ? ` at revision ${local.revision}` : '';
+  return [`  now has ${countOf(local.keyCount, 'key')}${revision}, in cluster ${local.clusterId}`];
 }
 
 function describeStop({ member, manifests, dependents }: RestoreRecord): string {
@@ -55,7 +73,7 @@ function describeStop({ member, manifests, dependents }: RestoreRecord): string 
   ];
   return stopped.length === 0
     ? 'e2d has found no unit or static pod for this etcd, so it will not start it.'
-    : `Will stop: ${joinWithAnd(stopped)}, until no other cluster answers at a member's address.`;
+    : `Will stop, and start again once all old members have stopped: ${joinWithAnd(stopped)}.`;
 }
 
 function placesOf({ dataDir, walDir }: UnmanagedMember, place: string): string {
@@ -63,28 +81,27 @@ function placesOf({ dataDir, walDir }: UnmanagedMember, place: string): string {
 }
 
 export function previewWarnings(prepared: PreparedRestore, record: RestoreRecord): string[] {
-  const { point, local, own, oldQuorum, probed } = prepared;
+  const { point, own, members, oldQuorum } = prepared;
   const { member, manifests } = record;
-  const isOtherId = local !== null && local.clusterId !== (point.clusterId ?? local.clusterId);
-  const running = point.voters.filter(
-    (one) => !sharesAddress(one, own) && isOfCluster(answerOf(one, probed), point.clusterId ?? ''),
-  );
+  const schemesOf = ({ peerUrls }: Pick<NamedPeer, 'peerUrls'>) =>
+    [...new Set(peerUrls.map((url) => url.split(':')[0]))].sort().join();
   return [
-    local?.hasBackupKeys !== true &&
-      running.length >= quorumOf(point.voters.length) &&
-      `If ${namesOf(running)} still have their data, and you want no rollback, do not restore. ` +
-        'Remove this member with etcdctl, and add it again.',
-    isOtherId &&
-      `The backup is of cluster ${point.clusterId}, but this machine has cluster ` +
-        `${local.clusterId}. Check that this is the right backup.`,
-    !isOtherId &&
-      local?.hasBackupKeys === false &&
-      "This machine's etcd has few or none of the backup's keys. Unless it has lost them, the " +
-        'backup is of another cluster.',
+    survivorsWarning(prepared),
+    newerWritesWarning(prepared),
+    otherRestoreWarning(prepared),
+    member.owner === null &&
+      `${member.dataDir} did not exist, and will belong to you. Check --data-dir, and pass --owner ` +
+        'if etcd runs as another user.',
+    prepared.wrongBackup,
     member.peerUrls.length > 0 &&
-      !sharesAddress(own, member) &&
+      (!sharesAddress(own, member) || schemesOf(own) !== schemesOf(member)) &&
       `etcd is configured with the peer URL ${member.peerUrls.join()}, but its peers will connect ` +
         `to ${own.peerUrls.join()}.`,
+    members.length > 1 &&
+      prepared.isFirst &&
+      point.storeUrl.startsWith('file:') &&
+      `Every member needs the backup store ${point.storeUrl}. Mount or copy it to the same path on ` +
+        'the other machines before you confirm.',
     member.quotaBytes > 0 &&
       point.sizeBytes >= member.quotaBytes &&
       `The database has ${formatSize(point.sizeBytes)}. Raise etcd's --quota-backend-bytes above ` +
@@ -93,36 +110,99 @@ export function previewWarnings(prepared: PreparedRestore, record: RestoreRecord
       manifests.controlPlane.length === 0 &&
       'This is Kubernetes data. Stop every API server that uses this etcd before you continue.',
     oldQuorum.length > 0 &&
-      `${namesOf(oldQuorum)} may still have the old data, and could form a quorum with it (S2). ` +
-        'Each must be restored too, or must never start again.',
-  ].filter((warning) => warning !== false);
+      `${namesOf(oldQuorum)} may still have the old data, so two clusters could accept writes (S2). ` +
+        'Restore each old member too, or make sure that it never starts again.',
+  ].filter((warning) => typeof warning === 'string');
+}
+
+/** Other members may have the data that this one has lost. */
+function survivorsWarning({ point, local, own, probed }: PreparedRestore): string | null {
+  if (local?.hasBackupKeys === true || wasWipedInPlace(point, point.records)) return null;
+  const running = point.voters.filter(
+    (one) => !sharesAddress(one, own) && isOfCluster(answerOf(one, probed), point.clusterId ?? ''),
+  );
+  if (running.length === 0) return null;
+  const where = `The backup's cluster still runs on ${namesOf(running)}`;
+  return running.length >= quorumOf(point.voters.length)
+    ? `${where}. If it has its data there, and you want no rollback, you need no restore: you can ` +
+        'remove this member with etcdctl, and add it again.'
+    : `${where}, and may have newer writes than the backup. To check, use --dry-run there first.`;
+}
+
+/** The operator may repeat the first command on a member that needs the printed one. */
+function otherRestoreWarning({ point, local, own, members, probed, clusterId }: PreparedRestore) {
+  const known = [point.clusterId, local?.clusterId, clusterId];
+  const others = members.filter((one) => {
+    const answer = answerOf(one, probed);
+    if (answer.kind !== 'etcd' || known.includes(answer.clusterId)) return false;
+    return !sharesAddress(one, own) && answer.members.some((peer) => sharesAddress(peer, own));
+  });
+  if (others.length === 0) return null;
+  return (
+    `Another cluster that lists this member runs on ${namesOf(others)}. If it was restored already, ` +
+    'do not confirm. Run "e2d restore --unmanaged" there, which shows the command to run here.'
+  );
+}
+
+/** A rollback discards writes on purpose, but the end of the backup is meant to discard none. */
+function newerWritesWarning({ point, local }: PreparedRestore): string | null {
+  const { revision, backedUpRevision, clusterId } = point;
+  if (local?.hasBackupKeys !== true || local.clusterId !== clusterId) return null;
+  if (revision < backedUpRevision || (local.revision ?? 0) <= revision) return null;
+  return (
+    `This member has writes up to revision ${local.revision}, but the restore point is the end of ` +
+    `the backup, at revision ${revision}. To keep them, do not restore yet. With quorum, let ` +
+    '"e2d backup" catch up. If quorum is permanently lost, stop the other members, restart this ' +
+    "one once with etcd's --force-new-cluster, and add the others again."
+  );
 }
 
 /** Empty for a cluster of one. */
 export function renderOthers({ own, members, command }: RestoreRecord): string {
   const others = members.filter(({ name }) => name !== own.name);
   if (others.length === 0) return '';
-  return textOf([
+  return joinLines([
     '',
-    `Run this command on ${namesOf(others)}, with access to the same backup store and key.`,
-    'It gives every member identical data. Leave this one running meanwhile.',
+    `Run this command on ${namesOf(others)}, unless it has run there. It needs the same backup store and key.`,
+    'It gives every member identical data. Do not interrupt this command meanwhile.',
     `  ${command}`,
     '',
   ]);
 }
 
-export function renderCallOff(record: RestoreRecord, isExchange: boolean): string {
+/** What a call-off gives up, and what it returns to. A revision is null if it cannot be read. */
+export interface CallOffFacts {
+  readonly restoredAt: string;
+  readonly revision: number | null;
+  readonly oldRevision: number | null;
+}
+
+/** `exchange` is null if the member still has its old data. */
+export function renderCallOff(record: RestoreRecord, exchange: CallOffFacts | null): string {
   const { own, member, incoming, clusterId } = record;
   const others = record.members.length > 1 ? ['Call the restore off on every member.'] : [];
-  if (!isExchange)
-    return textOf([`${own.name} still has its data, and will run on it.`, ...others]);
-  return textOf([
-    `${own.name} will return to the data of cluster ${clusterId} in ${placesOf(member, incoming)}.`,
-    'Will be discarded: every write since the restore. Revisions go back, so restart all clients.',
+  if (exchange === null)
+    return joinLines([`${own.name} still has its data, and will run on it.`, ...others]);
+  const { restoredAt, revision, oldRevision } = exchange;
+  const count = revision === null ? null : Math.max(0, revision - record.point.finalRevision);
+  const writes = count === null ? 'every write' : countOf(count, 'write');
+  return joinLines([
+    `${own.name} will return to the data of cluster ${clusterId} in ${placesOf(member, incoming)}` +
+      `${oldRevision === null ? '' : `, at revision ${oldRevision}`}.`,
+    `Will be discarded: the ${countOf(record.point.keys, 'restored key')}, and ${writes} since the ` +
+      `restore at ${restoredAt}. Revisions go back, so restart all clients.`,
     describeStop(record),
     `The restored data will be kept in ${placesOf(member, record.outgoing)}.`,
+    'To get it back later, restore its last point in "e2d snapshot list --ranges", if it is backed up.',
     ...others,
   ]);
+}
+
+export function restoredQuorumWarning(members: readonly NamedPeer[]): string {
+  return (
+    `${namesOf(members)} may still have the restored data, so two clusters could accept writes (S2). ` +
+    'Call the restore off on each, or make sure that it never starts again.'
+  );
 }
 
 interface Result {
@@ -143,12 +223,21 @@ export function renderResult(record: RestoreRecord, result: Result): string {
     ? 'Restart the kubelets of the other nodes, and your operators. Their caches may hold ' +
       'discarded objects.'
     : 'Restart clients that cache keys.';
-  return textOf([done, ...nextSteps(record, result), clients, ...wayBack(record, result.callOff)]);
+  return joinLines([
+    done,
+    ...nextSteps(record, result),
+    clients,
+    ...wayBack(record, result.callOff),
+  ]);
 }
 
 function nextSteps({ member, clusterId }: RestoreRecord, { outcome, probed }: Result): string[] {
   if (outcome === 'serving') return ['etcd is serving.'];
-  if (outcome === 'started') return ['etcd has started. Check it with "etcdctl endpoint health".'];
+  if (outcome === 'started') {
+    const endpoints = member.clientUrls.slice(0, 1).flatMap((url) => ['--endpoints', url]);
+    const check = shellWords(['etcdctl', 'endpoint', 'health', ...endpoints]);
+    return [`etcd has started. Check it with "${check}", and any credentials that it needs.`];
+  }
   if (member.supervisor.kind === 'manifest') {
     return [
       'No kubelet is running, so etcd has not started. Start the kubelet. On a new machine, run this',
@@ -178,10 +267,14 @@ function wayBack({ kind, member, old }: RestoreRecord, callOff: string): string[
 
 export function renderRepeated(record: RestoreRecord, callOff: string): string {
   const { own, point, confirmedAt } = record;
-  return textOf([
+  return joinLines([
     `${own.name} was already restored at ${confirmedAt}, with ${countOf(point.keys, 'key')} from ` +
       `${point.name}.`,
-    'Nothing was changed. To start a new restore, add --again.',
+    `${record.stage === 'finished' ? 'Nothing was changed' : 'Only the wait for quorum continues'}. ` +
+      'To start a new restore, add --again.',
+    ...(record.members.length > 1
+      ? [`On a member that is not restored yet, run: ${record.command}`]
+      : []),
     ...wayBack(record, callOff),
   ]);
 }

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { shellQuote } from '../../../../machines/shell-quote.ts';
 import type { MemberRequest } from '../../../cluster/unmanaged-restore/find-member.ts';
 import { resolveOwner } from '../../../cluster/unmanaged-restore/owner.ts';
 import { hasReached, type RestoreRecord } from '../../../cluster/unmanaged-restore/record.ts';
@@ -62,10 +63,14 @@ export function commandForOthers(invocation: Invocation): string {
   return commandLineWith('', invocation, [...memberFlags, 'dry-run', 'again', 'wait']).trimEnd();
 }
 
+/** Returns the given flags that describe the member, quoted for a shell. */
+export function memberFlagsOf({ flags }: Invocation): readonly string[] {
+  const given = flags.given.filter(({ option }) => memberFlags.includes(option));
+  return given.map(({ option, text }) => `--${option} ${shellQuote(text)}`);
+}
+
 export function callOffCommand(invocation: Invocation): string {
-  const given = invocation.flags.given.filter(({ option }) => memberFlags.includes(option));
-  const bare = { ...invocation, args: [], flags: { ...invocation.flags, given } };
-  return commandLineWith('--unmanaged --call-off', bare);
+  return ['e2d restore', ...memberFlagsOf(invocation), '--unmanaged --call-off'].join(' ');
 }
 
 const selectingFlags = [
@@ -101,6 +106,17 @@ export function selectorsOf(invocations: readonly Invocation[]): RestoreRecord['
   for (const [name, text] of invocations.flatMap(selectionOf))
     selectors[name] = [...new Set(selectors[name]).add(text)];
   return selectors;
+}
+
+/** Returns the lineage of a restore's point, which the pinned command adds last. */
+export function lineageOf({ selectors }: RestoreRecord): string {
+  return selectors['lineage']?.at(-1) ?? '';
+}
+
+/** Tells whether a command is the one that a restore has printed for the other members. */
+export function isPrintedBy(record: RestoreRecord, invocation: Invocation): boolean {
+  const hasToken = givenFlag('initial-cluster-token', invocation) !== null;
+  return hasToken && namesPoint(invocation) && asksFor({ ...record, kind: 'restore' }, invocation);
 }
 
 /** Tells whether a command asks for the recorded restore, as it was typed or as it was printed. */

@@ -5,6 +5,7 @@ const hook = `import childProcess from 'node:child_process';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 function done(step) {
+  if ((process.env.KILL_AFTER ?? step) !== step) return;
   if (fs.readFileSync('/var/tmp/steps', 'utf8').split('\\n').includes(step)) return;
   fs.appendFileSync('/var/tmp/steps', step + '\\n');
   process.kill(process.pid, 'SIGKILL');
@@ -24,6 +25,15 @@ childProcess.execFile = (binary, args, options, callback) =>
   });
 syncBuiltinESMExports();
 `;
+
+/** Runs a command until it is killed after this step, and returns its output. */
+export async function killAfterStep(machine: AdoptingMachine, command: string, step: string) {
+  await machine.run('cat > /opt/kill.mjs; : > /var/tmp/steps', hook);
+  return machine.run(
+    `KILL_AFTER=${step} NODE_OPTIONS=--import=/opt/kill.mjs ${command} 2>&1 || test $? = 137
+    grep -qx ${step} /var/tmp/steps`,
+  );
+}
 
 /**
  * Repeats a command until it is no longer killed, and runs the script `check` after each kill.

@@ -2,12 +2,21 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { bootBlocker } from '../../../support/booted-machine.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import { AdoptingMachine } from '../adoption/adopting-machine.ts';
-import { startKubelet } from '../adoption/kubelet.ts';
-import { killAfterEachStep } from './kill-after-each-step.ts';
+import { issueCertificates, startKubelet } from '../adoption/kubelet.ts';
+import { killAfterEachStep, killAfterStep } from './kill-after-each-step.ts';
 
 const blocker = bootBlocker();
 const names = ['n1', 'n2', 'n3'];
-const urlOf = (name: string, port = 2379) => `http://127.0.0.1${name.slice(1)}:${port}`;
+/** n4, the new machine, demands certificates from its peers. */
+const urlOf = (name: string, port = 2379) =>
+  `http${name === 'n4' && port === 2380 ? 's' : ''}://127.0.0.1${name.slice(1)}:${port}`;
+const pki = '/var/lib/etcd/pki';
+const peerTls = {
+  'peer-cert-file': `${pki}/n4.crt`,
+  'peer-key-file': `${pki}/n4.key`,
+  'peer-trusted-ca-file': `${pki}/ca.crt`,
+  'peer-client-cert-auth': 'true',
+};
 const endpoints = names.map((name) => urlOf(name)).join();
 const cluster = names.map((name) => `${name}=${urlOf(name, 2380)}`).join();
 const store = '--snapshot-backup-url file:///var/backups/etcd';
@@ -18,6 +27,7 @@ const flagsOf = (name: string, members = cluster) =>
     name,
     'data-dir': `/var/lib/etcd/${name}`,
     ...(name === 'n2' && { 'wal-dir': '/srv/wal/n2' }),
+    ...(name === 'n4' && peerTls),
     'listen-client-urls': urlOf(name),
     'advertise-client-urls': urlOf(name),
     'listen-peer-urls': urlOf(name, 2380),
@@ -78,7 +88,7 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
   async function untilItWaits(command: string): Promise<string> {
     let output = '';
     do output += `\n${await machine.fails(`${command} --wait 1s`)}`;
-    while (/has passed. Waiting for the etcd[^\n]*\n[^\n]*$/.test(output));
+    while (/has passed. Waiting for the etcd(?!.*has passed)/s.test(output));
     return output;
   }
   const forOthers = /(?<=^ {2})e2d restore .*/m;
@@ -152,13 +162,28 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
     expect(await machine.run(strangers)).toBe('');
 
     const pid = await machine.run('systemctl show --value -p MainPID etcd-n1');
-    expect(await machine.run(`${command} --yes`)).toContain('n1 was already restored');
+    for (const same of [`${command} --yes`, `${printed} --name n1`])
+      expect(await machine.run(same)).toContain('n1 was already restored');
     expect(await machine.run('systemctl show --value -p MainPID etcd-n1')).toBe(pid);
 
+    await machine.run(`until e2d snapshot list --json ${store} |
+        grep '"lineage"' | grep -v ${point.lineage}; do sleep 0.5; done
+      e2d status --state-dir /var/lib/backup --wait; systemctl stop backup`);
+
     // The way back, as printed.
-    await machine.run('systemctl stop backup');
     const callOff = /on every member: (.*)/.exec(output)?.[1] ?? '';
-    await Promise.all(names.map((name) => machine.run(`${callOff.replace('n1', name)} --yes`)));
+    expect(await machine.run(`${callOff} --dry-run`)).toMatch(
+      /, at revision \d+\.\nWill be discarded: .* [1-9]\d* writes since the restore at /,
+    );
+    const alone = await untilItWaits(`${callOff} --yes`);
+    await machine.run(/keep the restored data instead, run: (.*)/.exec(alone)?.[1] ?? 'false');
+    await untilServing();
+    expect(await keysAt('n1', finalRevision)).toEqual(keys);
+    await machine.run('systemctl stop etcd-n2 etcd-n3');
+    const unconfirmed = await machine.fails(`${callOff} --yes`);
+    expect(unconfirmed).toContain('n2 and n3 may still have the restored data');
+    const confirmed = /then run: (.*)/.exec(unconfirmed)?.[1] ?? 'false';
+    await Promise.all(names.map((name) => machine.run(confirmed.replace('n1', name))));
     await untilServing();
     expect(await revisionNow()).toBeLessThan(10 ** 9);
     for (const name of names)
@@ -175,6 +200,9 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
     expect(unfinished).toContain('restore of n1 is not finished');
     await machine.reboot();
     await machine.fails('systemctl is-active etcd-n1');
+    const status = await machine.fails('e2d status --state-dir /var/lib/backup');
+    const resume = /restore of n1 on this machine is not finished.* run: (.*)/.exec(status)?.[1];
+    expect(await machine.run(`${resume} --dry-run`)).toContain('Continuing the restore');
     await untilServing(urlOf('n2'));
     await machine.startWriter(`ETCDCTL_ENDPOINTS=${urlOf('n2')},${urlOf('n3')}`);
 
@@ -196,6 +224,8 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
     await machine.stopWriter();
     await machine.run('systemctl stop etcd-n3; rm -r /var/lib/etcd/n3');
     expect(await machine.fails(`${printed} --name n3`)).toContain('has already restored n3');
+    const low = printed.replace(/(?<=--final-revision )\d+/, '2');
+    expect(await machine.fails(`${low} --name n3`)).toContain('is not above the restored revision');
   });
 
   test('S2: restores on a new machine only with the lineage', async () => {
@@ -205,12 +235,18 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
     const unit = unitOf(`ExecStart=/usr/local/bin/etcd ${argsOf('n4', alone).join(' ')}`);
     await machine.run('cat > /etc/systemd/system/etcd.service; systemctl daemon-reload', unit);
     const command = `${restore} ${point.name} --yes`;
+    expect(await machine.fails(command)).toContain("put back the cluster's saved certificates");
+    await machine.run(`${issueCertificates(pki, 'ca', { n4: '127.0.0.14' })} chown -R etcd ${pki}`);
     const flag = /alone, add (.*)\./.exec(await machine.fails(command))?.[1];
+    expect(await machine.fails(`${command} ${flag} --lineage latest`)).toContain(
+      `is of lineage ${point.lineage}, but --lineage names`,
+    );
     const refusal = await machine.fails(`${command} ${flag}`);
     expect(refusal).toContain('n1, n2 and n3 may still have the old data');
     expect(refusal).toContain('--yes requires --lineage');
     await machine.run('test ! -e /var/lib/etcd/n4');
     const output = await machine.run(/then run: (.*)/.exec(refusal)?.[1] ?? 'false');
+    expect(output).toContain('etcd is serving.');
     expect(await keysAt('n4', finalRevisionIn(output))).toEqual(point.keys);
   });
 
@@ -223,9 +259,48 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
       `${restore} ${point.name} --name n4 --again --yes --lineage ${point.lineage}`,
     );
     expect(unfinished).toContain('Waiting for n1');
-    await machine.run(
-      `${/old data, run: (.*)/.exec(unfinished)?.[1]} --yes; systemctl stop original`,
-    );
+    const callOff = /old data, run: (.*)/.exec(unfinished)?.[1] ?? 'false';
+    const typing = (word: string) => `: > /run/screen
+      { until grep -qE 'to confirm|^Script done' /run/screen; do sleep 0.2; done; echo ${word}; } |
+        script -qefc '${callOff}' /run/screen`;
+    expect(await machine.fails(typing('yes'))).toContain('did not match "call-off"');
+    await machine.run(`${typing('call-off')}; systemctl stop original`);
+    await untilServing(urlOf('n4'));
+    expect((await get('n4', 'kept')).count).toBe(1);
+  });
+
+  test('S28: names a way out if its data is deleted, and survives an etcd started by hand', async () => {
+    const data = '/var/lib/etcd/n4';
+    const startByHand = `rm -rf ${data}/proxy /etc/systemd/system/etcd.service.d
+      systemctl daemon-reload; systemctl start etcd`;
+    const flags = `--name n4 --yes --lineage ${point.lineage}`;
+    const command = `${restore} ${point.name} ${flags}`;
+    // The running etcd does not have this flag yet.
+    const edit = (script: string) =>
+      machine.run(`sed -i '${script}' /etc/systemd/system/etcd.service; systemctl daemon-reload`);
+    await edit('/^ExecStart/s/$/ --force-new-cluster/');
+    expect(await machine.fails(command)).toContain('configured with --force-new-cluster, which');
+    await edit('s/ --force-new-cluster//');
+    await killAfterStep(machine, command, 'stopped');
+    await machine.run(`rm -r ${data}/.e2d-restore/member*`);
+    const rebuild = /same data again, run: (.*)/.exec(await machine.fails(command))?.[1] ?? 'false';
+    for (const step of ['confirmed', 'cleared']) await killAfterStep(machine, rebuild, step);
+    await machine.run(startByHand);
+    await untilServing(urlOf('n4'));
+    const output = await killAfterStep(machine, rebuild, 'installed');
+    expect(output).toContain('Stopping etcd.');
+    await machine.run(startByHand);
+    await untilServing(urlOf('n4'));
+    const finalRevision = Number(/--final-revision (\d+)/.exec(rebuild)?.[1]);
+    expect(await keysAt('n4', finalRevision)).toEqual(point.keys);
+
+    // S5: the record does not say that this data has served.
+    await machine.run(`etcdctl --endpoints ${urlOf('n4')} put served 1; systemctl restart etcd`);
+    await untilServing(urlOf('n4'));
+    const preview = await machine.run(`${command} --again --dry-run 2>&1`);
+    expect(finalRevisionIn(preview)).toBeGreaterThan(finalRevision + 1);
+    expect(preview).not.toContain('right backup');
+    await machine.run('e2d restore --unmanaged --name n4 --call-off --yes');
     await untilServing(urlOf('n4'));
     expect((await get('n4', 'kept')).count).toBe(1);
   });
@@ -296,5 +371,8 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
     expect(
       await machine.fails(`${restore} latest --data-dir /var/lib/rancher/k3s/server/db/etcd`),
     ).toContain('k3s server --cluster-reset');
+    expect(
+      await machine.fails(`${restore} latest --data-dir /var/lib/rancher/rke2/server/db/etcd`),
+    ).toContain('rke2-killall.sh');
   });
 });

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import {
   hasServed,
+  isConfirmedByFlags,
   type PeerAnswer,
   peersInTheWay,
   possibleOldQuorum,
@@ -63,6 +64,14 @@ test.each<[string, string, Record<string, PeerAnswer>, string]>([
   const next = { clusterId: 'new', members: peers(members), own: peer('a') };
   const old = [{ clusterId: 'old', voters: peers('abc') }];
   expect(possibleOldQuorum(old, next, probe(answers))).toEqual(peers(expected));
+});
+
+test("S2: --yes gives up a possible quorum only with the restore point's lineage", () => {
+  const confirms = (lineage: string | null, oldQuorum: string, isYes = true) =>
+    isConfirmedByFlags({ isYes, lineage }, { oldQuorum: peers(oldQuorum), lineage: 'oak' });
+  expect([confirms('oak', 'bc'), confirms(null, '')]).toEqual([true, true]);
+  for (const other of [null, 'elm', 'latest']) expect(confirms(other, 'bc')).toBe(false);
+  expect(confirms('oak', '', false)).toBe(false);
 });
 
 test('a member has served once it has published its client URLs in the new cluster', () => {
