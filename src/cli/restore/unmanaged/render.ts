@@ -140,7 +140,7 @@ function otherRestoreWarning({ point, local, own, members, probed, clusterId }: 
   if (others.length === 0) return null;
   return (
     `Another cluster that lists this member runs on ${namesOf(others)}. If it was restored already, ` +
-    'do not confirm. Run "e2d restore --unmanaged" there, which shows the command to run here.'
+    'do not confirm, but run the command that it printed. Repeating its restore shows that again.'
   );
 }
 
