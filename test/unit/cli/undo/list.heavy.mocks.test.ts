@@ -191,3 +191,20 @@ test('--keys-from names a line that ends in a space', async () => {
   writeFileSync(file, '/a \n');
   expect((await undo('10..11', '--keys-from', file)).err).toMatch(/"\/a " .* white space/);
 });
+
+test('S39: the undo of a replacement leaves the new object its UID', async () => {
+  const key = '/registry/deployments/a/web';
+  const webOf = (uid: string, replicas: number) =>
+    objectOf({ metadata: { name: 'web', namespace: 'a', uid }, spec: { replicas } });
+  const changes = { 1: del(key), 2: putOf(key, webOf('new', 0)) };
+  const { undo, setLive, written } = await backupOf([
+    start(0, 10),
+    { [key]: webOf('old', 3) },
+    changes,
+  ]);
+  setLive('/registry/namespaces/a', objectOf({}));
+  setLive(key, webOf('new', 0));
+  const { exit, out } = await undo(...idsOf((await undo('--since', '10')).out), '--yes');
+  expect([exit, written]).toEqual([1, {}]);
+  expect(out).toMatch(/kubectl patch .*replicas/s);
+});
