@@ -6,14 +6,17 @@ import {
   inspectValue,
   isMarkedForDeletion,
 } from '../../adapters/kubernetes/object-summary.ts';
+import { claimsOnlyOf } from '../../adapters/kubernetes/one-way-edits.ts';
 import { resources } from '../../adapters/kubernetes/resources.ts';
 import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
 import { isCondemnedClaim } from '../../adapters/kubernetes/undo-rules.ts';
 import {
   addNeed,
   addWarning,
+  cancelsDeletion,
   isWritten,
   type PlannedKey,
+  type RefusalReason,
   type RestoreOptions,
   refuseUnlessForced,
   valueAfter,
@@ -36,7 +39,8 @@ export async function checkDependents(
     keys.filter(({ key }) => key.startsWith(`${root}/`)).map((one) => [one.key, one]),
   );
   const refuse = (planned: PlannedKey, problem: string) => {
-    const message = `${problem} To revert it anyway, pass --force.`;
+    const verb = planned.live === undefined ? 'restore' : 'revert';
+    const message = `${problem} To ${verb} it anyway, pass --force.`;
     refuseUnlessForced(planned, { reason: 'dependent-missing', message }, options);
   };
   for (const planned of objects.values()) {
@@ -61,6 +65,21 @@ export async function checkDependents(
     }
     await namePods(planned, cluster, root);
   }
+  refuseWithoutNeeds([...objects.values()], 'dependent-missing');
+}
+
+/** S39: without its owner or its claim, Kubernetes deletes an object, or destroys its data. */
+export function refuseWithoutNeeds(keys: readonly PlannedKey[], reason: RefusalReason): void {
+  for (let isSpreading = true; isSpreading; ) {
+    isSpreading = false;
+    for (const planned of keys) {
+      const missing = planned.needs?.find((needed) => !isWritten(needed));
+      if (missing === undefined || !isWritten(planned)) continue;
+      const message = `It needs ${printableKey(missing.key)}, which is not restored.`;
+      planned.verdict = { action: 'refuse', reason, message };
+      isSpreading = true;
+    }
+  }
 }
 
 interface Surroundings {
@@ -71,21 +90,35 @@ interface Surroundings {
 
 /** Returns the claims that the new pods of a StatefulSet would lack. */
 async function lostClaims(set: PlannedKey, { objects, cluster, root }: Surroundings) {
-  if (set.mounts === undefined) return [];
+  if (!set.key.startsWith(`${root}/${resources.statefulSets}/`)) return [];
   const prefix = `${root}/${resources.claims}/${parseObjectKey(set.key, root)?.namespace}/`;
-  const live = await cluster.read(set.mounts.map((name) => prefix + name));
+  const mounts = set.mounts ?? (await formerClaims(set, (name) => objects.has(prefix + name)));
+  const live = await cluster.read(mounts.map((name) => prefix + name));
   const lost: string[] = [];
-  for (const name of set.mounts) {
+  for (const name of mounts) {
     const key = prefix + name;
     const [planned, found] = [objects.get(key), live.get(key)];
     const claim: InspectedValue | undefined = planned
       ? valueAfter(planned)
       : found && (await inspectValue(found.value));
-    if (!claim || isMarkedForDeletion(claim) || isCondemnedClaim(key, root, claim.object))
-      lost.push(name);
+    const isOther =
+      planned?.verdict.action === 'refuse' &&
+      claim?.object?.metadata.uid !== planned.stored.object?.metadata.uid;
+    const isGoing = isMarkedForDeletion(claim) || isCondemnedClaim(key, root, claim?.object);
+    if (!claim || isOther || isGoing) lost.push(name);
     else if (planned !== undefined && isWritten(planned)) addNeed(set, planned);
   }
   return lost;
+}
+
+/** Returns the claims of a StatefulSet that comes back. A pod that it never created had none. */
+async function formerClaims(set: PlannedKey, isPlanned: (name: string) => boolean) {
+  const returns = set.live === undefined || cancelsDeletion(set);
+  const old = returns ? await decodeExactly(set.stored.value) : undefined;
+  if (!old) return [];
+  const scaledTo = (replicas: unknown) => ({ ...old, spec: { ...Object(old['spec']), replicas } });
+  const unused = new Set(claimsOnlyOf(old, scaledTo(fieldAt(old, 'status', 'replicas') ?? 0)));
+  return claimsOnlyOf(old, scaledTo(0)).filter((name) => isPlanned(name) || !unused.has(name));
 }
 
 /** A running pod keeps the volume that it has mounted, also after its claim was exchanged. */

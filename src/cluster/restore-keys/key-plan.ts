@@ -105,7 +105,7 @@ export interface PlannedKey {
   live: LiveSummary | undefined;
   /** The lease to attach the key to. */
   readonly leaseId?: string | undefined;
-  /** The keys without which this one must not be written. They come earlier in the order. */
+  /** The keys without which this one must not be written. They come earlier, or in its group. */
   needs?: PlannedKey[];
   /** Set if the write keeps the live status. It then depends only on this digest of the content. */
   liveDigest?: string;

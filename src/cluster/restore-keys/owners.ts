@@ -14,6 +14,7 @@ import {
   restoreRank,
 } from '../../adapters/kubernetes/undo-rules.ts';
 import {
+  addNeed,
   addWarning,
   isWritten,
   type KeyGroup,
@@ -189,6 +190,10 @@ export async function findOwners(
   return found;
 }
 
+function isReturning({ live, stored }: PlannedKey): boolean {
+  return isMarkedForDeletion(live) || live?.object?.metadata.uid !== stored.object?.metadata.uid;
+}
+
 /** S39: the garbage collector deletes an object that has owners, if none of them exists. */
 function checkOwners(
   planned: PlannedKey,
@@ -205,7 +210,11 @@ function checkOwners(
     return value.object?.metadata.uid === reference.uid ? 'exists' : 'replaced';
   };
   const fates = references.map(fateOf);
-  if (references.length === 0 || fates.includes('exists')) return;
+  const existing = references.filter((_, at) => fates[at] === 'exists');
+  const returning = existing.flatMap(({ uid }) => byUid.get(uid) ?? []).filter(isReturning);
+  // One owner is enough, but a later check or the write can still refuse one that is not back yet.
+  if (returning[0] && returning.length === existing.length) addNeed(planned, returning[0]);
+  if (references.length === 0 || existing.length > 0) return;
   const names = references.map(({ kind, name }) => `${kind} ${name}`).join(', ');
   const { root, isExplicit } = options.selector;
   const { key, stored } = planned;

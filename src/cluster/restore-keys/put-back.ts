@@ -15,6 +15,7 @@ import {
 import { systemClock } from '../../base/clock/clock.ts';
 import { pause } from '../../base/clock/pause.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
+import { refuseWithoutNeeds } from './check-dependents.ts';
 import { valueToWrite } from './existing-objects.ts';
 import {
   addWarning,
@@ -149,13 +150,7 @@ function fitsInRequest(count: number, bytes: number): boolean {
 
 /** A transaction fails as a whole, so a failed one is halved until the failing key is isolated. */
 async function writeBatch(keys: readonly PlannedKey[], cluster: Cluster): Promise<void> {
-  for (const planned of keys) {
-    // S39: a volume that arrives without its claim is destroyed.
-    const missing = planned.needs?.find((needed) => !isWritten(needed));
-    if (missing === undefined) continue;
-    const message = `It needs ${printableKey(missing.key)}, which was not written.`;
-    planned.verdict = { action: 'refuse', reason: 'changed', message };
-  }
+  refuseWithoutNeeds(keys, 'changed');
   const batch = keys.filter(isWritten);
   const [first] = batch;
   if (first === undefined) return;

@@ -264,3 +264,54 @@ describe('S39: a StatefulSet whose claims were deleted', () => {
     expect(outcome(claim)).toBe('owner-missing');
   });
 });
+
+describe('S39: an object whose owner is not back yet', () => {
+  const key = 'configmaps/shop/a';
+  const owned = { metadata: { name: 'a', ...ownedBy(web).metadata } };
+  const more = { stored: { [web]: {} } };
+
+  test('gets its patch only after that owner', async () => {
+    const now = { metadata: { name: 'a', labels: { a: 'b' } } };
+    const { patch, write } = await undo(key, [owned, { metadata: { name: 'a' } }, now], more);
+    expect(patch()).toBeUndefined();
+    await write();
+    expect(patch()).toContain('/metadata/ownerReferences');
+  });
+
+  test('is not written if the write of that owner fails', async () => {
+    const { cluster, write, outcome } = await undo(key, [owned, {}], more);
+    cluster.set({ [web]: { metadata: { uid: 'new' } } });
+    await write();
+    expect([outcome(key), cluster.transactions]).toEqual(['changed', []]);
+  });
+});
+
+describe('S39: a StatefulSet that was deleted', () => {
+  const [second, volume] = ['persistentvolumeclaims/shop/data-db-1', 'persistentvolumes/v'];
+  const stored = {
+    [db]: set(2),
+    [claim]: { ...ownedBy(db), spec: { volumeName: 'v' } },
+    [second]: ownedBy(db),
+  };
+
+  test('stays away if a claim is refused, and so do the claims that it owns', async () => {
+    const { outcome } = await plan(stored, { [volume]: bound('other') });
+    expect([claim, db, second].map(outcome)).toEqual([
+      'volume-in-use',
+      ...Array(2).fill('dependent-missing'),
+    ]);
+  });
+
+  test('returns together with its claims', async () => {
+    const { cluster, write } = await plan(stored, { 'namespaces/shop': {} });
+    await write();
+    expect(cluster.transactions).toEqual([[db, claim, second]]);
+  });
+
+  test('needs the claims of the pods that it had, also if it is selected alone', async () => {
+    const alone = { [db]: { ...set(2), status: { replicas: 1 } } };
+    expect((await plan(alone)).outcome(db)).toBe('dependent-missing');
+    expect((await plan(alone, {}, { force: true })).outcome(db)).toBe('create');
+    expect((await plan(alone, { [claim]: {} })).outcome(db)).toBe('create');
+  });
+});
