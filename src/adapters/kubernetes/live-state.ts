@@ -27,11 +27,15 @@ export function combine(old: KubernetesObject, live: KubernetesObject): Kubernet
     ...managersOf(old).filter((entry) => !isOfStatus(entry)),
     ...managersOf(live).filter(isOfStatus),
   ];
+  const template = nextTemplateGeneration(old, live);
   const metadata = {
     ...old.metadata,
     ...Object.fromEntries(liveMetadata(old, live).map((name) => [name, live.metadata[name]])),
     generation: nextGeneration(live),
     managedFields: managers.length > 0 ? managers : undefined,
+    ...(template && {
+      annotations: { ...Object(old.metadata['annotations']), [templateGeneration]: template },
+    }),
   };
   return { ...old, metadata, status: live['status'] };
 }
@@ -45,6 +49,16 @@ export function liveMetadata(old: KubernetesObject, live: KubernetesObject): rea
 
 function nextGeneration({ metadata: { generation } }: KubernetesObject): number | undefined {
   return typeof generation === 'number' ? generation + 1 : undefined;
+}
+
+/** A DaemonSet keeps every pod that is labelled with this number, whatever the pod's template. */
+const templateGeneration = 'deprecated.daemonset.template.generation';
+
+function nextTemplateGeneration(old: KubernetesObject, live: KubernetesObject): string | undefined {
+  const [ofOld, ofLive] = [old, live].map(({ metadata }) =>
+    Number(fieldAt(metadata, 'annotations', templateGeneration)),
+  );
+  return ofOld && ofLive ? String(ofLive + 1) : undefined;
 }
 
 function managersOf(object: KubernetesObject): readonly unknown[] {
@@ -62,8 +76,8 @@ interface RawField {
   readonly content: Uint8Array;
 }
 
-/** The numbers of the object in its envelope, and of the metadata in the object. */
-const [objectField, metadataField] = [2, 1];
+/** The numbers of the object in its envelope, of its metadata, and of the value in a map's entry. */
+const [objectField, metadataField, mapValueField] = [2, 1, 2];
 
 /** Moves whole fields as bytes, so that those without a schema survive. */
 function combineProtobuf(
@@ -78,8 +92,15 @@ function combineProtobuf(
   const next = protobuf.Writer.create()
     .uint32(generation << 3)
     .int64(nextGeneration(live) ?? 0);
+  const template = nextTemplateGeneration(old, live);
+  const withTemplate = (field: RawField): NewField => {
+    const [name] = field.number === inMetadata('annotations') ? rawFields(field.content) : [];
+    if (!template || !name || !Buffer.from(templateGeneration).equals(name.content)) return field;
+    const value = messageField(mapValueField, Buffer.from(template));
+    return messageField(field.number, Buffer.concat([name.bytes, value.bytes]));
+  };
   const metadata = replaced(
-    ofOld.metadata,
+    ofOld.metadata.map(withTemplate),
     [...copied, generation, managers],
     [
       ...only(ofLive.metadata, copied),
@@ -141,7 +162,7 @@ function messageField(number: number, content: Uint8Array): NewField {
 
 /** Keeps the API server's order, which compares bytes to find out whether an update changes anything. */
 function replaced(
-  fields: readonly RawField[],
+  fields: readonly NewField[],
   numbers: readonly number[],
   added: readonly NewField[],
 ): Buffer {

@@ -50,6 +50,21 @@ test('S39: protobuf fields without a schema survive, and count as content outsid
   expect(ofOld?.digest).not.toBe(ofLive?.digest);
 });
 
+test('S39: a DaemonSet gets a template generation that none of its pods has', async () => {
+  const name = 'deprecated.daemonset.template.generation';
+  const daemonSet = (generation: string) => {
+    const entries = [message([1, name], [2, generation]), message([1, 'other'], [2, '1'])];
+    const object = message([1, message(...entries.map((entry) => [12, entry] as const))]);
+    const envelope = message([1, message([1, 'apps/v1'], [2, 'DaemonSet'])], [2, object]);
+    return Buffer.concat([Buffer.from(PROTOBUF_PREFIX), envelope]);
+  };
+  const [old, live] = [daemonSet('1'), daemonSet('9')];
+  const written = await decodeExactly((await withLiveState(old, live))!);
+  const previewed = combine((await decodeExactly(old))!, (await decodeExactly(live))!);
+  for (const object of [written, previewed])
+    expect(object?.metadata['annotations']).toEqual({ [name]: '10', other: '1' });
+});
+
 test.each(storedValues)('$key is combined in protobuf as it is in JSON', async ({ value }) => {
   const bytes = Buffer.from(value, 'base64');
   const object = (await decodeExactly(bytes))!;
