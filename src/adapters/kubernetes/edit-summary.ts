@@ -1,5 +1,5 @@
 import { decodeKubernetesValue } from './decode.ts';
-import { changesBetween, type FieldChange, fieldName } from './field-changes.ts';
+import { changesBetween, type FieldChange, fieldName, lastApplied } from './field-changes.ts';
 import { undoRules } from './undo-rules.ts';
 import { essenceOf } from './value-content.ts';
 
@@ -17,8 +17,6 @@ export interface EditedField {
 
 /** The names in these maps mean little without that of the map. */
 const maps = ['data', 'binaryData', 'labels', 'annotations', 'selector', 'limits', 'requests'];
-/** kubectl copies the whole object into this annotation, so it changes with every other field. */
-const copy = 'kubectl.kubernetes.io/last-applied-configuration';
 /** These differ between any two objects. */
 const identity = ['metadata.uid', 'metadata.creationTimestamp'];
 
@@ -32,7 +30,7 @@ export async function summarizeEdit(
   const isSecret = from.object.kind === 'Secret' || to.object.kind === 'Secret';
   const isOfMetadata = ({ path }: FieldChange) => Number(path[0] === 'metadata');
   return changesBetween(essenceOf(from.object, undefined), essenceOf(to.object, undefined))
-    .filter(({ path }) => !path.includes(copy) && !identity.includes(fieldName(path)))
+    .filter(({ path }) => !path.includes(lastApplied) && !identity.includes(fieldName(path)))
     .sort((a, b) => isOfMetadata(a) - isOfMetadata(b))
     .map((change) => fieldOf(change, isSecret));
 }

@@ -16,6 +16,9 @@ export interface FieldChange {
   readonly to: unknown;
 }
 
+/** kubectl copies the whole object into this annotation, so it changes with every other field. */
+export const lastApplied = 'kubectl.kubernetes.io/last-applied-configuration';
+
 /** The first of these that tells all elements of a list apart identifies them. */
 const idFields = ['name', 'mountPath', 'uid', 'key', 'containerPort', 'port', 'type', 'ip'];
 
@@ -84,7 +87,7 @@ export function revertEdit(
   }
   const list = present.every(Array.isArray) && revertList(versions, conflicts, path);
   if (list) return list.length > 0 ? list : undefined;
-  conflicts.push(path);
+  if (path.at(-1) !== lastApplied) conflicts.push(path);
   return now;
 }
 
@@ -106,6 +109,12 @@ function revertList(versions: Versions, conflicts: FieldPath[], path: FieldPath)
     )
   )
     return null;
+  // Both may have changed the field that identifies an element.
+  const isSwappedTwice =
+    kept.length < oldIds.length &&
+    newIds.some((id) => !before.has(id) && !now.has(id)) &&
+    ids.some((id) => !before.has(id) && !after.has(id));
+  if (isSwappedTwice) return null;
   for (const [index, id] of oldIds.entries()) {
     if (!now.has(id)) ids.splice(ids.indexOf(oldIds[index - 1]) + 1, 0, id);
   }

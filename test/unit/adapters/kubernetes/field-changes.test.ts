@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import {
   type FieldPath,
   fieldName,
+  lastApplied,
   revertEdit,
 } from '../../../../src/adapters/kubernetes/field-changes.ts';
 
@@ -31,6 +32,13 @@ test.each<[string, unknown, unknown, unknown, unknown]>([
     finalizers('a', 'b', 'c'),
     finalizers('a', 'c'),
   ],
+  [
+    'a field, although kubectl has copied the object twice',
+    { a: 1, [lastApplied]: 'first' },
+    { a: 2, [lastApplied]: 'second' },
+    { a: 2, b: 1, [lastApplied]: 'third' },
+    { a: 1, b: 1, [lastApplied]: 'third' },
+  ],
   ['nothing, if it is back already', { a: 1 }, { a: 2 }, { a: 1, b: 2 }, { a: 1, b: 2 }],
 ])('S39: an undo reverts %s', (_, before, after, now, expected) => {
   const conflicts: FieldPath[] = [];
@@ -41,6 +49,7 @@ test.each<[string, unknown, unknown, unknown, unknown]>([
 test.each<[string, unknown, unknown, unknown]>([
   ['args', { args: ['a'] }, { args: ['a', 'b'] }, { args: ['a', 'b', 'c'] }],
   ['env', named('a', 'b'), named('b', 'a'), named('b', 'a', 'c')],
+  ['ports', { ports: [{ port: 80 }] }, { ports: [{ port: 81 }] }, { ports: [{ port: 82 }] }],
   ['env[a]', named(), named('a'), { env: [{ name: 'a', value: 1 }] }],
   ['env[a]', { env: [{ name: 'a', value: 1 }] }, named('a'), named('b')],
 ])('S39: %s conflicts if both changed it', (name, before, after, now) => {
