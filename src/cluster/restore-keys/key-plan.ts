@@ -34,6 +34,7 @@ export type RefusalReason =
   | 'ambiguous'
   | 'changed'
   | 'conflict'
+  | 'held'
   | 'needs-patch'
   | 'irreversible'
   | 'version-missing'

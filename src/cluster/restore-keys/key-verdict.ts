@@ -20,6 +20,12 @@ import type {
 const create: Verdict = { action: 'create' };
 const overwriteLive: Verdict = { action: 'overwrite' };
 const remove: Verdict = { action: 'delete' };
+const expiring: Verdict = {
+  action: 'refuse',
+  reason: 'held',
+  message:
+    'It had no lease, and now expires with a live one. If it is not a lock, select it by its full name.',
+};
 const skips = new Map<SkipReason, Verdict>();
 
 export function skip(reason: SkipReason): Verdict {
@@ -42,7 +48,10 @@ export async function verdictOf(
     outcome === undefined
       ? checkRestore(compared, found?.value, options)
       : await checkUndo(compared, found, outcome, options);
-  if (obstacle !== skip('unchanged') && isHeld(compared, found, options)) return skip('held');
+  if (obstacle !== skip('unchanged') && isHeld(compared, found, options)) {
+    if (outcome?.isCreated && obstacle?.action === 'refuse') return obstacle;
+    return stored.leaseId === undefined && obstacle?.action !== 'skip' ? expiring : skip('held');
+  }
   if (obstacle !== null) return obstacle;
   if (stored.leaseId !== leaseId && !options.includeExpired) return skip('lease-expired');
   return live === undefined ? create : (checkAmbiguity(live, options) ?? overwriteLive);

@@ -138,7 +138,7 @@ test('S39: a created key that a client has registered again is not deleted', asy
   await etcd.kv.put({ key, value, lease });
   const period = [`${created - 1}..${created}`, '--prefix', '/services/'];
   expect(await undo(...period, '--delete-created', '--yes')).toMatchObject({
-    out: 'Reverted 0 keys, and skipped 1.\n',
+    exit: 1,
   });
   const named = [...period, '--key', '/services/a', '--delete-created', '--yes'];
   expect(await undo(...named)).toMatchObject({ exit: 1 });

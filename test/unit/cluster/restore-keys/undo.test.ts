@@ -92,9 +92,11 @@ test('S39: a key stays with its live lease, unless it is named', async () => {
     const selector = selectorOf({ names, prefixes: ['/'] });
     const options = { selector, overwrite: true, includeExpired: true, force: true };
     const compared = { key: '/lock', stored: { ...stored, leaseId }, live, leaseId };
-    return Object.values(await verdictOfKey(compared, live, options)).at(-1);
+    return Object.values(await verdictOfKey(compared, live, options))
+      .slice(0, 2)
+      .join(' ');
   };
-  expect([await verdict('6'), await verdict(undefined)]).toEqual(['held', 'held']);
+  expect([await verdict('6'), await verdict(undefined)]).toEqual(['skip held', 'refuse held']);
   expect([await verdict('7'), await verdict('6', ['/lock'])]).toEqual(['overwrite', 'overwrite']);
 });
 
