@@ -36,6 +36,8 @@ export type LiveKeys = Pick<RawKeys, 'read' | 'scan' | 'hasLease'>;
 
 const discardWarnings = ['It was changed again since, and that change will be discarded.'];
 const permanentWarning = 'Its lease has expired. It is written without one, so it never expires.';
+const effectWarning =
+  'It was deleted soon after the edit of its owner. If that was on purpose, delete it again afterwards.';
 const finalizerWarning =
   'Finalizers may already have destroyed things outside etcd, such as volumes or load balancers.';
 
@@ -99,6 +101,7 @@ export async function planKeys(
   for (const one of planned) {
     const isPut = isWritten(one) && one.verdict.action !== 'delete';
     if (isPut && one.leaseId !== one.stored.leaseId) addWarning(one, permanentWarning);
+    if (isPut && options.outcomes?.get(one.key)?.isEffect) addWarning(one, effectWarning);
   }
   for (const one of planned.filter(cancelsDeletion))
     addWarning(

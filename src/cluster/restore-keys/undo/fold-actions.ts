@@ -22,8 +22,8 @@ const newestShown = 10;
 /** How often an action must repeat on the same keys, or on keys with similar names. */
 const minRepeats = { exact: 5, similar: 10 };
 const largeDeletion = 10;
-/** Words with a digit, and the random suffixes of Kubernetes, which have no vowels. */
-const generatedWord = /[a-z]*\d[a-z\d]*|\b[b-df-hj-np-tv-z]{5,}\b/gi;
+/** Random IDs, the suffixes of Kubernetes, which have no vowels, and numbers, as in `prod1`. */
+const generatedWord = /[a-z]*\d+[a-z][a-z\d]*|\b(?:[a-f]+\d+|[b-df-hj-np-tv-z\d]{5,})\b|\d+/gi;
 
 /** An action, and what it has in common with others. */
 interface Traits extends Record<'exact' | 'similar' | 'place', string> {

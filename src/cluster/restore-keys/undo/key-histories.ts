@@ -7,7 +7,7 @@ import type { KeyVersion } from '../../../adapters/etcd/data-dir/database-keys.t
 import { likelyWriter } from '../../../adapters/kubernetes/likely-writer.ts';
 import { inspectValue, ownersOf } from '../../../adapters/kubernetes/object-summary.ts';
 import { isCondemnedClaim, isKubernetesKey } from '../../../adapters/kubernetes/undo-rules.ts';
-import { contentAt } from '../../../adapters/kubernetes/value-content.ts';
+import { contentAt, contentOf } from '../../../adapters/kubernetes/value-content.ts';
 import { runWithPlan } from '../../backup/change-log/follow-plan.ts';
 import { latin1Of } from '../../backup/key-history/key-selection.ts';
 import type { SearchContext } from '../changes-after.ts';
@@ -38,7 +38,8 @@ export interface KeyHistory {
   edits?: Edit[];
   /** The last version so far, unless it is marked for deletion. */
   latest?: StoredValue | undefined;
-  /** The generation that the mistake left, and the revision of the next one. */
+  /** The generation before the mistake, the one that it left, and the revision of the next one. */
+  oldGeneration?: number | undefined;
   generation?: number | undefined;
   editedAt?: number;
   /** The mistake gave it an owner, so a deletion that begins by this time is a part of the mistake. */
@@ -141,6 +142,8 @@ async function record(
     const old = isOwn || isKept ? undefined : history.latest;
     history.latest = await replace(old).then((value) => (isMarked ? undefined : value));
     recordEdit(history, { isOwn, previous });
+    if (isOwn && history.count === 0)
+      history.oldGeneration = (await contentOf(history.before.value)).generation;
     if (isOwn) history.generation = content?.generation;
     else if (!isMarked && content?.generation !== history.generation) history.editedAt ??= revision;
     if (isOwn && gainsOwner(previous, history.latest)) {

@@ -80,11 +80,15 @@ export async function readUndoSource(
     Object.assign(histories.get(key) ?? {}, { revivedAt: (cancelled?.endedAt ?? 0) + 1 });
   const ofAction = [...own.keys(), ...(await deletedByHelm(writes, histories, root))];
   const isEdited = (key: string) => {
-    const { before, digest, isMarked } = histories.get(key) ?? {};
+    const { before, digest, isMarked, generation } = histories.get(key) ?? {};
     const isSameObject =
       histories.get(key)?.edits?.at(-1)?.after?.object?.metadata.uid ===
       before?.object?.metadata.uid;
-    return before?.object !== undefined && digest !== null && !isMarked && isSameObject;
+    // Controllers act on a new generation, and not on a new label.
+    const isIgnored = generation !== undefined && generation === histories.get(key)?.oldGeneration;
+    return (
+      before?.object !== undefined && digest !== null && !isMarked && isSameObject && !isIgnored
+    );
   };
   const owners = new LiveOwners(context.keys, root);
   const direct = await effectsOfEdits([...own.keys()].filter(isEdited), histories, {

@@ -79,6 +79,42 @@ test('a busy hour fits a screen, and has what stands out', async () => {
   expect(actions.map(({ id }: { id: string }) => id)).toEqual(all.toReversed());
 });
 
+test('a deletion is not folded with others only because both names have a number', async () => {
+  const claim = (at: number) =>
+    `/registry/persistentvolumeclaims/${at === 4 ? 'prod' : 'ci'}${at}/a`;
+  const changes = {
+    ...every(5, 1, 40, (at) => change(`/app/${wordOf(at)}`, 'changed')),
+    ...every(20, 300, 12, (at) => del(claim(at))),
+  };
+  const { undo } = await backupOf([start(0, 10), {}, changes]);
+  const { out } = await undo('--since', '10');
+  expect(out).toMatch(/11 times, last: .* in ci11$/m);
+  expect(out).toMatch(/ in prod4$/m);
+});
+
+test.each([1, 2])(
+  'S39: an edit includes a later deletion only with a new generation (%i)',
+  async (generation) => {
+    const [web, secret] = ['/registry/deployments/a/web', '/registry/secrets/a/token'];
+    const owner = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web', uid: 'w' };
+    const webOf = (team: string, generation: number) =>
+      objectOf({ ...owner, metadata: { name: 'web', uid: 'w', generation, labels: { team } } });
+    const before = {
+      [web]: webOf('a', 1),
+      [secret]: objectOf({ kind: 'Secret', metadata: { uid: 's', ownerReferences: [owner] } }),
+    };
+    const changes = { 1: change(web, webOf('b', generation)), 400: del(secret) };
+    const { undo, setLive } = await backupOf([start(0, 10), before, changes]);
+    setLive('/registry/namespaces/a', objectOf({}));
+    setLive(web, webOf('b', generation));
+    const [edit = ''] = idsOf((await undo('--since', '10')).out);
+    const { out, err } = await undo(edit, '--dry-run');
+    expect(out + err).toContain(web);
+    for (const text of [secret, 'If that was on purpose'])
+      expect((out + err).includes(text), out + err).toBe(generation === 2);
+  },
+);
+
 test('a line names the changed fields, and shows no text that may be secret', async () => {
   const [secret, web] = ['/registry/secrets/a/pw', '/registry/deployments/a/web'];
   const secretOf = (pw: string) => objectOf({ kind: 'Secret', type: pw, data: { pw } });
