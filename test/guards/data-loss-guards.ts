@@ -26,7 +26,16 @@ export const dataLossGuards: readonly Guard[] = [
     find: 'hasOtherKey || otherValues > 1',
     without: 'false',
     caughtBy: inKeys('a new installation that is past the old revision'),
-    alsoCaughtBy: inSimulation('an etcd that is reinstalled'),
+  },
+  {
+    id: 'S40-not-a-gap',
+    rule: 'S40',
+    guard: 'a gap is believed only if the keys agree with it',
+    prevents: 'A reinstalled cluster that has passed the old revision displaces the backup.',
+    file: 'machines/backup-only/data-loss.ts',
+    find: ' && !hasOtherKeys(evidence) && !haveAllVanished',
+    without: '',
+    caughtBy: inSimulation('an etcd that is reinstalled'),
   },
   {
     id: 'S40-latest-asks',
