@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { readDatabaseEnd } from '../../adapters/etcd/data-dir/database-end.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
 import { writeFileAtomically } from '../../base/files/atomic-file.ts';
+import { isFile } from '../../base/files/exists.ts';
 import { nullIfMissing } from '../../base/files/missing.ts';
 import { readText } from '../../base/files/text.ts';
 import { refused } from '../recovery/refusals.ts';
@@ -40,6 +41,8 @@ const recordSchema = z.object({
   clusterId: z.string(),
   /** For a call-off, the cluster that the restore created. */
   calledOff: z.string().optional(),
+  /** The revision of the member's data when the restore was prepared. Absent if it was unknown. */
+  revisionBefore: z.int().optional(),
   /** Where the data that it replaces goes. */
   outgoing: placeSchema,
   /** The data from before the restore. Null if there was none. */
@@ -77,6 +80,14 @@ export async function isUnused(record: RestoreRecord | null): Promise<boolean> {
   // etcd may have started before the record says so, for example by hand.
   const end = await readDatabaseEnd(databaseOf(record.member)).catch(() => null);
   return end?.revision === record.point.finalRevision;
+}
+
+/** Tells whether etcd ran on after the confirmation, and has then lost its data. */
+export async function isOvertaken({ stage, member, revisionBefore }: RestoreRecord) {
+  if (stage !== 'confirmed' || revisionBefore === undefined) return false;
+  if (!(await isFile(databaseOf(member)))) return true;
+  const end = await readDatabaseEnd(databaseOf(member)).catch(() => null);
+  return end !== null && end.revision < revisionBefore;
 }
 
 /** Reads the last restore of this member. Null if there is none, or if its data was lost since. */

@@ -265,6 +265,16 @@ function wayBack({ kind, member, old }: RestoreRecord, callOff: string): string[
   ];
 }
 
+/** The cluster may have served for a long time since the preview. */
+export function renderContinued({ kind, point, confirmedAt, selectors }: RestoreRecord): string {
+  if (kind === 'call-off') return '';
+  const how = 'again' in selectors ? 'pass it as ID@REVISION' : 'add --again';
+  return joinLines([
+    `It restores ${countOf(point.keys, 'key')}, and discards all later writes, also those that were ` +
+      `made or backed up since ${confirmedAt}. To choose the point again, ${how}.`,
+  ]);
+}
+
 export function renderRepeated(record: RestoreRecord, callOff: string): string {
   const { own, point, confirmedAt } = record;
   return joinLines([

@@ -9,6 +9,7 @@ import { readLocalOwner } from '../../../cluster/unmanaged-restore/local-cluster
 import { openPeerProbe } from '../../../cluster/unmanaged-restore/probe-peers.ts';
 import {
   hasReached,
+  isOvertaken,
   isUnused,
   type RestoreRecord,
   readRecord,
@@ -63,8 +64,11 @@ export async function run(invocation: Invocation): Promise<number> {
       if (earlier === null) return restore(context);
       const isPrinted = isPrintedBy(earlier, invocation);
       if (isPrinted && (await canTakeBack(earlier))) return takeBack(earlier, context);
-      const isNew =
-        !asksFor(earlier, invocation) || (isPrinted && (await hasLostIncoming(earlier)));
+      // After a loss, "latest" must mean all that was backed up until then.
+      const isOutdated = isPrinted
+        ? await hasLostIncoming(earlier)
+        : namesPoint(invocation) && isUntouched(earlier) && (await isOvertaken(earlier));
+      const isNew = isOutdated || !asksFor(earlier, invocation);
       return isNew ? restore(context) : repeat(earlier, context);
     });
     return 0;
@@ -84,6 +88,7 @@ async function restore(context: RestoreContext): Promise<void> {
     ...base,
     ...{ own, members, peers, incoming, clusterId },
     old: await oldDataFor(base, earlier, context),
+    revisionBefore: prepared.local?.revision ?? undefined,
     point: {
       name: point.name,
       keys: point.keys.count,

@@ -17,7 +17,7 @@ import { commandLineWith } from '../../output/command-line.ts';
 import { confirmUnlessYes } from '../../output/confirm.ts';
 import { isOn } from '../../own-flags.ts';
 import type { RestoreContext } from './prepare.ts';
-import { renderOthers, renderRepeated, renderResult } from './render.ts';
+import { renderContinued, renderOthers, renderRepeated, renderResult } from './render.ts';
 import { callOffCommand, memberFlagsOf, pinned } from './request.ts';
 
 export function describe({ kind, point, confirmedAt }: RestoreRecord): string {
@@ -87,7 +87,7 @@ export async function repeat(record: RestoreRecord, context: RestoreContext): Pr
         ? renderRepeated(record, callOffCommand(invocation))
         : `The restore was already called off at ${record.confirmedAt}. Nothing was changed.\n`;
     invocation.terminal.out(text);
-  } else invocation.terminal.out(`Continuing the ${describe(record)}.\n`);
+  } else invocation.terminal.out(`Continuing the ${describe(record)}.\n${renderContinued(record)}`);
   if (record.stage === 'finished' || isOn('dry-run', invocation)) return;
   // etcd may have served for a long time since the first confirmation.
   if (record.stage === 'confirmed') {
