@@ -92,10 +92,14 @@ export function setUpService(
         await file.chmod(0o640);
       });
     await writeFileAtomically(envFile, formatEnvironmentFile(variables));
+    const store = parseStoreUrl(settings.snapshots.url);
     const lines = [
       `Saved these settings in ${envFile}: ${Object.keys(variables).join(', ')}.`,
       ...(keyVariable in variables
         ? [`You cannot restore without ${keyFile}. Keep a copy on another machine.`]
+        : []),
+      ...(store.kind === 'file'
+        ? [`Make sure that the user ${service.user} can write to ${store.path}.`]
         : []),
       'Start the backup with "systemctl enable --now e2d-backup".',
     ];
@@ -146,10 +150,13 @@ async function variablesOf(
 async function refuseOtherKey(config: SnapshotConfig, signal: AbortSignal): Promise<void> {
   const { catalogue, keys, close } = await openSnapshots(config);
   const { entries } = await catalogue.list({ signal }).finally(close);
-  const used = entries.flatMap((one) => (one.kind === 'e2d' && one.record.encryptionKeyId) || []);
-  if (used.length === 0 || keys.some(({ id }) => used.includes(id))) return;
+  const newest = entries
+    .toSorted((a, b) => a.takenAt.localeCompare(b.takenAt))
+    .flatMap((one) => (one.kind === 'e2d' && one.record.encryptionKeyId) || [])
+    .at(-1);
+  if (newest === undefined || keys.some(({ id }) => id === newest)) return;
   throw refused(
-    `The backup store has backups that need the key ${[...new Set(used)].join(' or ')}.`,
+    `The backup store has backups that need the key ${newest}.`,
     'Pass your copy of that key with --snapshot-encryption-key-file. If it is lost, use another ' +
       '--snapshot-backup-url.',
   );

@@ -2,8 +2,10 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync }
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parseEnvironmentFile } from '../../../../src/base/config/environment-file.ts';
+import { keyFromFile } from '../../../../src/cluster/backup/formats/snapshot-key.ts';
 import { setUpServiceIn } from '../../../support/set-up-service.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+import { storeOf, taken } from '../snapshot/stored-history.ts';
 
 function machine() {
   const directory = temporaryDirectory('setup');
@@ -39,6 +41,18 @@ test('S34: a repeated setup never replaces the key', async () => {
   expect(outcome).toEqual(expect.stringContaining('is another key'));
   await setUp();
   expect(readFileSync(at('etc/backup.key'))).toEqual(key);
+});
+
+test('S34: an outdated key is refused, although it opens the older backups', async () => {
+  const { at, setUp } = machine();
+  await setUp();
+  const { id } = await keyFromFile(at('etc/backup.key'));
+  const store = await storeOf(
+    [taken(0, 'oak', 10, { encryptionKeyId: id }), {}],
+    [taken(9, 'oak', 20, { encryptionKeyId: 'f'.repeat(id.length) }), {}],
+  );
+  rmSync(at('etc/env'));
+  await expect(setUp(`--snapshot-backup-url=file://${store}`)).rejects.toThrow('need the key fff');
 });
 
 test('no key is created if encryption is turned off', async () => {
