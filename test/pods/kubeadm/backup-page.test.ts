@@ -130,11 +130,11 @@ async function loseDisks(where: Pick<Restore, 'nodes' | 'killedOn'>): Promise<vo
   await expect.poll(() => sh(verify).catch(String)).toContain('lost its data');
   const latest = block('Restore, 2').trim();
   const refusal = await sh(settings() + latest).catch(String);
-  const [, point] = /The lost one had \d+ keys.*?: (\S+)\. /.exec(refusal) ?? [];
+  const [, offered] = /Run one of:\s+(e2d restore .*)/.exec(refusal) ?? [];
   const [, advised] = /"(e2d restore .*?)"/.exec(await sh(verify).catch(String)) ?? [];
-  if (point === undefined || advised === undefined) expect.unreachable(refusal);
+  if (offered === undefined || advised === undefined) expect.unreachable(refusal);
   // The runbook offers both ways.
-  const command = nodes.length === 1 ? latest.replace('latest', point) : advised;
+  const command = nodes.length === 1 ? offered : advised;
   const output = await restore({ ...where, settings: settings(), command });
   expect(await expectRestored(output, { ...before, nodes })).toBeGreaterThan(0);
 }
