@@ -2,6 +2,7 @@ import type { Guard } from './guard.ts';
 
 const file = 'test/unit/cluster/restore-keys/dangerous-writes.test.ts';
 const ofUndo = 'test/unit/cluster/restore-keys/undo.test.ts';
+const ofPlans = 'test/unit/cluster/restore-keys/plan-keys.mocks.test.ts';
 const ofObjects = 'test/unit/cluster/restore-keys/existing-objects.test.ts';
 
 export const undoGuards: readonly Guard[] = [
@@ -174,6 +175,26 @@ export const undoGuards: readonly Guard[] = [
     find: 'set.live === undefined || cancelsDeletion(set)',
     without: 'cancelsDeletion(set)',
     caughtBy: { file: ofObjects, test: 'stays away if a claim is refused' },
+  },
+  {
+    id: 'S39-only-previewed',
+    rule: 'S39',
+    guard: 'only a cancelled deletion adds keys to the preview',
+    prevents: 'An object returns unseen that was deleted on purpose.',
+    file: 'src/cluster/restore-keys/cancel-sweeps.ts',
+    find: 'shown.has(key) || ofSweep.has(key)',
+    without: 'key.length > 0',
+    caughtBy: { file: ofPlans, test: 'adds only its contents' },
+  },
+  {
+    id: 'S39-namespace-finalizer',
+    rule: 'S39',
+    guard: 'a namespace gets its finalizer back after the last pass',
+    prevents: 'Its next deletion leaves its contents behind.',
+    file: 'src/cluster/restore-keys/cancel-sweeps.ts',
+    find: 'await restoreFinalizers(one, root, context);',
+    without: '',
+    caughtBy: { file: ofPlans, test: 'is waited for by a second run' },
   },
   {
     id: 'S39-missing-version',

@@ -40,7 +40,16 @@ export const undoRules = {
   recreated: ['events', 'leases', 'csistoragecapacities', 'configmaps/kube-root-ca.crt'],
   sliceControllers: ['endpointslice-controller.k8s.io', 'endpointslicemirroring-controller.k8s.io'],
   /** A controller empties these in passes, with a request or two for each resource. */
-  sweep: { resources: [resources.namespaces, resources.definitions], passMs: 10_000 },
+  sweep: {
+    resources: [resources.namespaces, resources.definitions],
+    passMs: 10_000,
+    maxPasses: 30,
+  },
+  /** To delete one of these stops no pod, and releases nothing outside Kubernetes. */
+  disposable: [
+    ...['configmaps', 'secrets', 'rolebindings', 'clusterrolebindings', 'resourcequotas'],
+    ...['storageclasses', 'priorityclasses', 'ingressclasses', 'runtimeclasses'],
+  ],
   /** The kubelet stops these as soon as they are marked, so that cannot be cancelled. */
   stoppedWhenMarked: ['pods'],
   /** Kubernetes sets this annotation when it binds a claim. */
@@ -171,6 +180,13 @@ export function isDefaultAccount({ resource, name }: ObjectKey): boolean {
 export function isSwept(key: string): boolean {
   const directory = key.slice(0, key.lastIndexOf('/'));
   return undoRules.sweep.resources.some((resource) => directory.endsWith(`/${resource}`));
+}
+
+/** Tells whether a key is one of some namespaces and definitions, or is deleted with one. */
+export function isSweptWith(key: string, containers: readonly string[], root: string): boolean {
+  const object = parseObjectKey(key, root);
+  const own = object === null ? [] : [key, ...containersOf(object, root)];
+  return own.some((one) => containers.includes(one));
 }
 
 export function isStoppedWhenMarked(key: string, root: string): boolean {

@@ -40,7 +40,7 @@ export interface KeyTask {
   readonly values: ReadonlyMap<string, StoredValue>;
   readonly options: Pick<
     RestoreOptions,
-    'selector' | 'outcomes' | 'deletesCreated' | 'chosenPoint' | 'showsSecrets'
+    'selector' | 'at' | 'outcomes' | 'deletesCreated' | 'chosenPoint' | 'showsSecrets'
   >;
   /** Leaves standard output to the patches, so that a shell can read it. */
   readonly printsOnlyPatches?: boolean;

@@ -50,7 +50,7 @@ async function restore(selector: Selector, context: KeyRun): Promise<number> {
   const task: KeyTask = {
     name: 'restore',
     values: source.values,
-    options: { selector, chosenPoint: source.deletion && source },
+    options: { selector, at: source.name, chosenPoint: source.deletion && source },
     heading: renderSource(source),
     fields: sourceAsJson(source),
     missing: unmatchedSelectors(selector, source),

@@ -1,9 +1,13 @@
 import { decodeExactly } from '../../adapters/kubernetes/decode.ts';
 import { isSame } from '../../adapters/kubernetes/exact-json.ts';
-import { inspectValue, isMarkedForDeletion } from '../../adapters/kubernetes/object-summary.ts';
+import {
+  inspectValue,
+  isMarkedForDeletion,
+  ownersOf,
+} from '../../adapters/kubernetes/object-summary.ts';
 import { resources } from '../../adapters/kubernetes/resources.ts';
 import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
-import { containersOf, isSwept, undoRules } from '../../adapters/kubernetes/undo-rules.ts';
+import { isSwept, isSweptWith, undoRules } from '../../adapters/kubernetes/undo-rules.ts';
 import { essenceOf } from '../../adapters/kubernetes/value-content.ts';
 import { systemClock } from '../../base/clock/clock.ts';
 import { pause } from '../../base/clock/pause.ts';
@@ -13,8 +17,10 @@ import {
   changedSincePreview,
   isWritten,
   type KeyGroup,
+  lostFinalizer,
   type PlannedKey,
   type RestoreOptions,
+  type Verdict,
 } from './key-plan.ts';
 import { liveRevision, visitLiveEvents } from './live-changes.ts';
 import { planKeys } from './plan-keys.ts';
@@ -38,7 +44,13 @@ export type Reread = (cancelled: CancelledSweeps) => Promise<Source>;
 
 /** The cancellation fails if the controller has just reported its progress. */
 const maxAttempts = 3;
-const maxWaits = 30;
+const stillSwept: Verdict = {
+  action: 'refuse',
+  reason: 'terminating',
+  message:
+    'Its deletion is cancelled, but objects in it are still being deleted. When that has ended, ' +
+    'look for those deletions in the list of "e2d undo".',
+};
 
 /**
  * A controller that empties a namespace or a definition notices a cancellation only between two
@@ -65,42 +77,69 @@ export async function cancelSweeps(
           isSwept(key) &&
           options.outcomes?.get(key)?.isMarked,
       );
-    if (swept.length + finished.length === 0) break;
-    await writeKeys(swept, context.keys);
-    cancelled = cancelled.concat(swept.filter(isWritten));
-    const keys = cancelled.concat(swept, finished).map(({ key }) => key);
-    const isContent = (key: string) => {
-      const object = parseObjectKey(key, root);
-      return (
-        object !== null && [key, ...containersOf(object, root)].some((one) => keys.includes(one))
+    // An earlier run has cancelled these deletions, and was interrupted.
+    const resumed = groups
+      .flat()
+      .filter(
+        ({ key, live }) =>
+          attempts === 0 &&
+          live !== undefined &&
+          !isMarkedForDeletion(live) &&
+          options.outcomes?.get(key)?.isSweeping,
       );
-    };
-    const endedAt = await (swept.length > 0
-      ? awaitLastPass(isContent, context)
-      : liveRevision(context));
-    for (const one of cancelled) await restoreFinalizers(one, root, context);
+    if (swept.length + finished.length + resumed.length === 0) break;
+    await writeKeys(swept, context.keys);
+    cancelled = cancelled.concat(swept.filter(isWritten), resumed);
+    const keys = cancelled.concat(swept, finished).map(({ key }) => key);
+    const isContent = (key: string) => isSweptWith(key, keys, root);
+    const hasEnded =
+      swept.length + resumed.length === 0 || (await awaitLastPass(isContent, context));
+    const endedAt = await liveRevision(context);
+    for (const one of cancelled) {
+      await restoreFinalizers(one, root, context);
+      if (!hasEnded) one.verdict = stillSwept;
+    }
     const source = await reread({ keys, endedAt });
     const shown = new Map(previewed.flat().map((one) => [one.key, one]));
+    const ofSweep = withWhatFollows(source.values, isContent);
     const values = [...source.values].filter(
-      ([key]) =>
-        (shown.has(key) || parseObjectKey(key, root)) && !cancelled.some((one) => one.key === key),
+      ([key]) => (shown.has(key) || ofSweep.has(key)) && !cancelled.some((one) => one.key === key),
     );
     const fresh = { ...options, ...(source.outcomes && { outcomes: source.outcomes }) };
     groups = await planKeys(new Map(values), context.keys, fresh, context.signal);
-    for (const planned of groups.flat()) keepToPreview(planned, shown.get(planned.key), isContent);
+    for (const planned of groups.flat()) keepToPreview(planned, shown.get(planned.key), ofSweep);
   }
   return cancelled.length === 0 ? groups : [cancelled, ...groups];
+}
+
+/** Returns the keys of the contents, of their dependents, and of the volumes of their claims. */
+function withWhatFollows(
+  values: Source['values'],
+  isContent: (key: string) => boolean,
+): ReadonlySet<string> {
+  const byCause = new Map<string | undefined, string[]>();
+  for (const [key, value] of values) {
+    const claim = value.object?.spec?.claimRef;
+    for (const { uid } of [...ownersOf(value), ...(claim?.uid ? [claim] : [])]) {
+      if (!byCause.has(uid)) byCause.set(uid, []);
+      byCause.get(uid)?.push(key);
+    }
+  }
+  const found = new Set([...values.keys()].filter(isContent));
+  for (const key of found)
+    for (const one of byCause.get(values.get(key)?.object?.metadata.uid) ?? []) found.add(one);
+  return found;
 }
 
 /** S39: the operator has confirmed the preview. Only the cancelled deletion may add to it. */
 function keepToPreview(
   planned: PlannedKey,
   shown: PlannedKey | undefined,
-  isContent: (key: string) => boolean,
+  ofSweep: ReadonlySet<string>,
 ): void {
   if (!isWritten(planned)) return;
   const isDeleted = planned.live === undefined || cancelsDeletion(planned);
-  if (isDeleted && (shown === undefined || isContent(planned.key))) return;
+  if (isDeleted && ofSweep.has(planned.key)) return;
   const isAsShown =
     planned.liveDigest === undefined
       ? planned.live?.modRevision === shown?.live?.modRevision
@@ -109,15 +148,15 @@ function keepToPreview(
   else if (!isAsShown) planned.verdict = changedSincePreview;
 }
 
-/** Waits until nothing more is deleted, and returns the revision at that time. */
+/** Waits until nothing more is deleted. Returns false if that takes too long. */
 async function awaitLastPass(
   isContent: (key: string) => boolean,
   context: Context,
-): Promise<number> {
+): Promise<boolean> {
   context.inform('Waiting for Kubernetes to notice that the deletion is cancelled.');
-  const timeoutMs = undoRules.sweep.passMs;
+  const { passMs: timeoutMs, maxPasses } = undoRules.sweep;
   let last = await liveRevision(context);
-  for (let waits = 0; waits < maxWaits; waits++) {
+  for (let waits = 0; waits < maxPasses; waits++) {
     await pause(timeoutMs, systemClock, context.signal);
     const first = last + 1;
     last = await liveRevision(context);
@@ -129,12 +168,9 @@ async function awaitLastPass(
       },
       context,
     );
-    if (!isActive) return last;
+    if (!isActive) return true;
   }
-  context.warn(
-    'Objects in it are still being deleted. Afterwards, look at the list of "e2d undo".',
-  );
-  return last;
+  return false;
 }
 
 /**
@@ -144,21 +180,20 @@ async function awaitLastPass(
 async function restoreFinalizers(
   namespace: PlannedKey,
   root: string,
-  { keys, warn }: Context,
+  { keys }: Context,
 ): Promise<void> {
-  const { key, stored } = namespace;
+  const { key, stored, verdict } = namespace;
   if (parseObjectKey(key, root)?.resource !== resources.namespaces) return;
+  if (verdict.action === 'refuse') return;
   const live = (await keys.read([key])).get(key);
   if (live === undefined || isMarkedForDeletion(await inspectValue(live.value))) return;
   const [old, now] = [await decodeExactly(stored.value), await decodeExactly(live.value)];
   if (!old || !now || isSame(old['spec'], now['spec'])) return;
-  if (!isSame(essenceOf(old, undefined).metadata, essenceOf(now, undefined).metadata))
-    return warn(
-      `The namespace ${now.metadata['name']} has lost its finalizer, and was changed since. Put "kubernetes" back into spec.finalizers through its subresource "finalize".`,
-    );
-  [namespace.live, namespace.writtenAt] = [
-    { ...namespace.live, modRevision: live.modRevision },
-    undefined,
-  ];
+  if (!isSame(essenceOf(old, undefined).metadata, essenceOf(now, undefined).metadata)) {
+    namespace.verdict = lostFinalizer;
+    return;
+  }
+  namespace.live = { ...namespace.live, modRevision: live.modRevision };
+  [namespace.verdict, namespace.writtenAt] = [{ action: 'overwrite' }, undefined];
   await writeKeys([namespace], keys);
 }

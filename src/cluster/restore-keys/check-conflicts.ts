@@ -20,6 +20,7 @@ import {
   isDefaultAccount,
   undoRules,
 } from '../../adapters/kubernetes/undo-rules.ts';
+import { readAdvice } from './advice.ts';
 import {
   addNeed,
   addWarning,
@@ -306,7 +307,7 @@ async function checkDefinition({ resource, planned }: PlannedObject, check: Chec
   if (version === undefined || versions === null || versions.includes(version)) return;
   const message =
     `It is stored in version ${version}, which the ${name} lacks, so its kind could no longer be ` +
-    'listed. Read it with "e2d snapshot get-key KEY --yaml", and apply it in a current version.';
+    `listed. ${readAdvice(planned, check)}, and apply it in a current version.`;
   refuseUnlessForced(planned, { reason: 'version-missing', message }, check);
 }
 

@@ -4,6 +4,7 @@ import {
   type Fields,
   fieldAt,
   hasUnknownField,
+  listAt,
   UNKNOWN_FIELD,
 } from '../../adapters/kubernetes/exact-json.ts';
 import {
@@ -28,12 +29,14 @@ import { patchCommand } from '../../adapters/kubernetes/patch-command.ts';
 import { resources } from '../../adapters/kubernetes/resources.ts';
 import { decodeAsServed } from '../../adapters/kubernetes/served-version.ts';
 import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
-import { isBoundByUid, isReplaceable } from '../../adapters/kubernetes/undo-rules.ts';
+import { isBoundByUid, isReplaceable, undoRules } from '../../adapters/kubernetes/undo-rules.ts';
 import { contentOf, essenceOf } from '../../adapters/kubernetes/value-content.ts';
+import { overwriteAdvice, readAdvice } from './advice.ts';
 import type { Definitions } from './definitions.ts';
 import {
   addWarning,
   isWritten,
+  lostFinalizer,
   needsPatch,
   type Outcome,
   type PlannedKey,
@@ -52,11 +55,6 @@ interface Existing extends LiveObject {
 }
 
 const maxNamedFields = 5;
-const newClaimMessage =
-  'A new claim has its name, and lacks its data. To return to the old volume, pass --overwrite. ' +
-  'What was written since stays on the new volume.';
-const recreateAdvice =
-  'To get the old object back, delete this one with kubectl, and repeat this command with --overwrite.';
 
 /**
  * S39: refines the verdict for an object that exists. e2d writes only content that the API server
@@ -85,12 +83,32 @@ export async function planExistingObject(
     // The old object returns as a whole.
     if (resource === resources.definitions) checkHarm(existing, old, options);
     if (isConflict && isReplaced && resource === resources.claims)
-      planned.verdict = { ...verdict, message: newClaimMessage };
+      planned.verdict = { ...verdict, message: newClaimMessage(planned) };
+  } else if (isConflict && outcome?.isMarked && lacksFinalizer(existing)) {
+    // The controller's last pass has removed it, and no patch can change it.
+    if (changesTo(old, existing).some(({ path }) => path[0] !== 'spec'))
+      planned.verdict = lostFinalizer;
+    else {
+      planned.verdict = { action: 'overwrite' };
+      await planWrite(existing, options);
+    }
   } else if (outcome && !options.overwrite && (isConflict || needsApiServer(existing))) {
     await planPatch(existing, outcome, options);
   } else {
     await planWrite(existing, options);
   }
+}
+
+function newClaimMessage(claim: PlannedKey): string {
+  return (
+    'A new claim has its name, and lacks its data. To return to the old volume, ' +
+    `${overwriteAdvice(claim)}. What was written since stays on the new volume.`
+  );
+}
+
+function lacksFinalizer({ resource, old, object, isReplaced }: Existing): boolean {
+  const has = (one: KubernetesObject) => listAt(one, ['spec', 'finalizers']).includes('kubernetes');
+  return resource === resources.namespaces && !isReplaced && has(old) && !has(object);
 }
 
 function needsApiServer(existing: Existing): boolean {
@@ -128,7 +146,7 @@ async function planWrite(existing: Existing, options: RestoreOptions): Promise<v
     checkHarm(existing, old, options);
     refuse(
       'It is now stored in another version or format, so its old status and UID would return too. ' +
-        'Read it with "e2d snapshot get-key KEY --yaml", and apply its fields with kubectl.',
+        `${readAdvice(planned, options)}, and apply its fields with kubectl.`,
     );
     return;
   }
@@ -248,14 +266,15 @@ function checkHarm(existing: Existing, result: KubernetesObject, options: Restor
     refuseUnlessForced(existing.planned, { reason: 'irreversible', message }, options);
 }
 
-function immutableMessage(changes: readonly FieldChange[], { resource }: Existing): string {
+function immutableMessage(
+  changes: readonly FieldChange[],
+  { resource, planned }: Existing,
+): string {
   const message = `Kubernetes lets no update change its ${namesOf(changes.map(({ path }) => path))}.`;
-  // S37: to delete one of these would destroy data.
-  const holdsData =
-    isBoundByUid(resource) || resource === resources.statefulSets || resource.includes('.');
-  return holdsData
-    ? `${message} Correct its other fields with kubectl.`
-    : `${message} ${recreateAdvice}`;
+  // S37: to delete any other object could destroy data, stop pods, or release an address.
+  return undoRules.disposable.some((one) => one === resource)
+    ? `${message} To get the old object back, delete this one with kubectl. Then ${overwriteAdvice(planned)}.`
+    : `${message} Correct its other fields with kubectl.`;
 }
 
 function namesOf(paths: readonly FieldPath[]): string {

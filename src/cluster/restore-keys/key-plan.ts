@@ -59,6 +59,15 @@ export const changedSincePreview: Verdict = {
   message: 'Another client changed it after the preview. Its change was kept.',
 };
 
+/** The next deletion of such a namespace would leave its contents behind. */
+export const lostFinalizer: Verdict = {
+  action: 'refuse',
+  reason: 'conflict',
+  message:
+    'Its deletion is cancelled, but it has lost its finalizer, and was changed since. Put ' +
+    '"kubernetes" back into spec.finalizers through its subresource "finalize".',
+};
+
 /** The last change to a key that does not belong to the action which is undone. */
 export interface LaterChange {
   readonly kind: 'put' | 'delete';
@@ -84,6 +93,10 @@ export interface Outcome {
   readonly effects?: readonly string[] | undefined;
   /** It is among the `effects` of another key. */
   readonly isEffect?: boolean;
+  /** Its deletion was cancelled, but a controller may still be emptying it. */
+  readonly isSweeping?: boolean;
+  /** The last revision at which the key had its stored value. */
+  readonly storedAt?: number;
 }
 
 export interface Edit {
@@ -146,6 +159,8 @@ export interface RestoreOptions {
   readonly outcomes?: ReadonlyMap<string, Outcome>;
   readonly deletesCreated?: boolean;
   readonly showsSecrets?: boolean;
+  /** The name of the restore point, for `--at`. An undo has none. */
+  readonly at?: string;
   /** The restore point and its name for `--at`, if e2d chose it because a deletion began there. */
   readonly chosenPoint?: { readonly revision: number; readonly name: string } | undefined;
 }

@@ -13,6 +13,7 @@ import {
   isReplaceable,
   restoreRank,
 } from '../../adapters/kubernetes/undo-rules.ts';
+import { readAdvice } from './advice.ts';
 import {
   addNeed,
   addWarning,
@@ -242,9 +243,14 @@ function checkOwners(
   ) {
     planned.verdict = skip('recreated');
   } else {
+    // A volume names its claim by UID, and a copy of the claim would get a new one.
+    const volume = planned.live ? undefined : stored.object?.spec?.volumeName;
+    const advice = volume
+      ? `If its volume ${volume} still exists, set its reclaim policy to Retain, and remove its ` +
+        `spec.claimRef.uid. Then create a new claim with this name and "volumeName: ${volume}".`
+      : `${readAdvice(planned, options)}, and apply it without its ownerReferences.`;
     refuse(
-      `Its owner ${names} was replaced by a new object, so Kubernetes would delete it again. Read ` +
-        'it with "e2d snapshot get-key KEY --yaml", and apply it without its ownerReferences.',
+      `Its owner ${names} was replaced by a new object, so Kubernetes would delete it again. ${advice}`,
     );
   }
 }

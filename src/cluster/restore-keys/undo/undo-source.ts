@@ -1,6 +1,10 @@
 import { resources } from '../../../adapters/kubernetes/resources.ts';
 import { parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
-import { isBoundByUid, isStoppedWhenMarked } from '../../../adapters/kubernetes/undo-rules.ts';
+import {
+  isBoundByUid,
+  isStoppedWhenMarked,
+  isSwept,
+} from '../../../adapters/kubernetes/undo-rules.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import { catchUpWithCluster } from '../await-backup.ts';
 import type { CancelledSweeps } from '../cancel-sweeps.ts';
@@ -20,6 +24,7 @@ import {
 } from './dependents.ts';
 import type { BackupEnd, Mistake } from './find-actions.ts';
 import { type KeyHistory, readKeyHistories } from './key-histories.ts';
+import { findLastPass } from './last-pass.ts';
 
 /** What the planner needs to undo a mistake. */
 export interface UndoSource {
@@ -76,8 +81,16 @@ export async function readUndoSource(
   }
   const histories = await readKeyHistories(written, { first, root }, context);
   // The deletion went on for a while after it was cancelled.
-  for (const key of cancelled?.keys ?? [])
-    Object.assign(histories.get(key) ?? {}, { revivedAt: (cancelled?.endedAt ?? 0) + 1 });
+  const sweeping = new Set<string>();
+  for (const [key, history] of histories) {
+    const { isMarked, revivedAt: cancelledAt } = history;
+    if (cancelled?.keys.includes(key)) history.revivedAt = cancelled.endedAt + 1;
+    else if (isMarked && cancelledAt !== undefined && isSwept(key)) {
+      const { last, hasEnded } = await findLastPass({ key, cancelledAt }, root, context);
+      history.revivedAt = last + 1;
+      if (!hasEnded) sweeping.add(key);
+    }
+  }
   const ofAction = [...own.keys(), ...(await deletedByHelm(writes, histories, root))];
   const isEdited = (key: string) => {
     const { before, digest, isMarked, generation } = histories.get(key) ?? {};
@@ -115,6 +128,8 @@ export async function readUndoSource(
       isDependent: !own.has(key),
       ...(edits && { edits, effects: effects.get(key) }),
       ...(allEffects.has(key) && { isEffect: true }),
+      ...(sweeping.has(key) && { isSweeping: true }),
+      ...(before?.object && { storedAt: (history.revisions[0] ?? first) - 1 }),
     });
   }
   for (const [key, value] of values) {

@@ -244,3 +244,36 @@ test('S39: the undo of a replacement leaves the new object its UID', async () =>
   expect([exit, written]).toEqual([1, {}]);
   expect(out).toMatch(/kubectl patch .*replicas/s);
 });
+
+test('S39: a second undo of a namespace has what was deleted just after the first one', async () => {
+  const namespace = '/registry/namespaces/a';
+  const keys = ['first', 'late', 'later', 'on-purpose'].map(
+    (name) => `/registry/configmaps/a/${name}`,
+  );
+  const [active, marked] = [objectOf({}), objectOf({ metadata: { deletionTimestamp: 'then' } })];
+  const changes = {
+    1: change(namespace, marked),
+    6: del(keys[0]!),
+    20: change(namespace, active),
+    28: del(keys[1]!),
+    36: del(keys[2]!),
+    90: change('/heartbeat', 'a'),
+    91: del(keys[3]!),
+  };
+  const before = Object.fromEntries([namespace, ...keys].map((key) => [key, active]));
+  const { undo, setLive } = await backupOf([start(0, 10), before, changes]);
+  setLive(namespace, active);
+  const { out } = await undo('10..12', '--namespace', 'a', '--dry-run');
+  expect(keys.map((key) => out.includes(`${key}\n`))).toEqual([true, true, true, false]);
+});
+
+test('the advice to read an old object names a revision from before the action', async () => {
+  const key = '/registry/configmaps/a/b';
+  const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'Deployment', name: 'web', uid: 'old' }];
+  const before = { [key]: objectOf({ metadata: { ownerReferences } }) };
+  const { undo, setLive } = await backupOf([start(0, 10), before, { 1: del(key) }]);
+  setLive('/registry/namespaces/a', objectOf({}));
+  setLive('/registry/deployments/a/web', objectOf({ metadata: { uid: 'new' } }));
+  const { out } = await undo('10..11', '--key', key, '--dry-run');
+  expect(out).toContain(`get-key ${key} --at 10 --yaml`);
+});

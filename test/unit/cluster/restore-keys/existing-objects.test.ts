@@ -315,3 +315,29 @@ describe('S39: a StatefulSet that was deleted', () => {
     expect((await plan(alone, { [claim]: {} })).outcome(db)).toBe('create');
   });
 });
+
+describe('S37: the advice', () => {
+  test('is to delete an object only if that is harmless, and to overwrite only its key', async () => {
+    const node = await undo('minions/a', [{ spec: {} }, { spec: { providerID: 'a' } }]);
+    expect([node.reason, node.message.includes('delete')]).toEqual(['irreversible', false]);
+    expect((await undo('configmaps/shop/a', [{}, { immutable: true }])).message).toMatch(
+      /delete this one .* "--key \/registry\/configmaps\/shop\/a --overwrite"/,
+    );
+    const other = { metadata: { uid: 'new' } };
+    expect(
+      (await undo(claim, [{}, { metadata: { deletionTimestamp: 'then' } }, other])).message,
+    ).toContain(`--key /registry/${claim} --overwrite`);
+  });
+
+  test('binds a new claim to the old volume, and reads other objects at the restore point', async () => {
+    const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'db', uid: db }];
+    const owned = { metadata: { ownerReferences } };
+    const stored = { [claim]: { ...owned, spec: { volumeName: 'v' } }, 'secrets/shop/a': owned };
+    const live = { [db]: { ...set(0), metadata: { name: 'db', uid: 'new' } } };
+    const { find } = await plan(stored, live, { at: '41' });
+    expect(JSON.stringify(find(claim)?.verdict)).toContain('remove its spec.claimRef.uid');
+    expect(JSON.stringify(find('secrets/shop/a')?.verdict)).toContain(
+      'get-key /registry/secrets/shop/a --at 41 --yaml',
+    );
+  });
+});

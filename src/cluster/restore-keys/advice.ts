@@ -1,0 +1,16 @@
+import { shellQuote } from '../../../machines/shell-quote.ts';
+import type { PlannedKey, RestoreOptions } from './key-plan.ts';
+import { printableKey } from './selector.ts';
+
+/** Says how to see the old value. Without `--at`, `get-key` would show what the mistake wrote. */
+export function readAdvice({ key, stored }: PlannedKey, { at, outcomes }: RestoreOptions): string {
+  // The backup may not reach back to the revision that wrote the value.
+  const point = at ?? outcomes?.get(key)?.storedAt ?? (stored.modRevision || undefined);
+  const flag = point === undefined ? '' : ` --at ${shellQuote(String(point))}`;
+  return `Read it with "e2d snapshot get-key ${shellQuote(printableKey(key))}${flag} --yaml"`;
+}
+
+/** `--overwrite` applies to all selected keys, and would discard their later changes too. */
+export function overwriteAdvice({ key }: PlannedKey): string {
+  return `repeat this command with "--key ${shellQuote(printableKey(key))} --overwrite", and select nothing else`;
+}
