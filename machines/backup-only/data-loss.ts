@@ -82,11 +82,11 @@ function sourceOf(all: readonly EarlierBackup[], evidence: LossEvidence): Earlie
   return hadNothingToLose || isUncomparedRestore ? last : null;
 }
 
-/** A new cluster without any old key contradicts nothing, once it has passed the old position. */
+/** A new cluster with only an installer's keys contradicts nothing once it is past the old position. */
 function isGap(evidence: LossEvidence): boolean {
-  const { keys } = evidence.last;
-  const haveAllVanished = keys?.known === 0 && (keys.stored ?? 0) >= minVanishedKeys;
-  return !evidence.hasOtherPosition && !hasOtherKeys(evidence) && !haveAllVanished;
+  const [stored, known] = [evidence.last.keys?.stored ?? 0, evidence.last.keys?.known ?? 0];
+  const haveVanished = stored >= minVanishedKeys && 10 * known < stored;
+  return !evidence.hasOtherPosition && !hasOtherKeys(evidence) && !haveVanished;
 }
 
 /** One damaged value may be all that a small cluster has, and is left to S38. */

@@ -33,7 +33,7 @@ export const dataLossGuards: readonly Guard[] = [
     guard: 'a gap is believed only if the keys agree with it',
     prevents: 'A reinstalled cluster that has passed the old revision displaces the backup.',
     file: 'machines/backup-only/data-loss.ts',
-    find: ' && !hasOtherKeys(evidence) && !haveAllVanished',
+    find: ' && !hasOtherKeys(evidence) && !haveVanished',
     without: '',
     caughtBy: inSimulation('an etcd that is reinstalled'),
   },

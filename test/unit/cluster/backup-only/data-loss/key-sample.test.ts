@@ -88,6 +88,12 @@ test.each<[string, Writes | null, Writes, Now?]>([
     { isBroken: false },
   ],
   [
+    'an installer that repeats a few keys, and passes the old revision with leases',
+    data,
+    [...installer, ...puts(90, 'lease', 'l')],
+    { isBroken: false },
+  ],
+  [
     'a cluster of few keys with another digest',
     installer,
     [],
