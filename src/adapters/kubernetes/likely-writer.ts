@@ -17,6 +17,8 @@ const objectSchema = z.object({ metadata: z.object({ managedFields: entriesSchem
 const maxNameLength = 128;
 /** Allows for times in whole seconds, a slow request, and some difference between the clocks. */
 const maxAgeMs = 10_000;
+/** If a write has left the managers as they were, it is theirs only if it came in the same second. */
+const maxUnchangedAgeMs = 2_000;
 
 /** The managers with the newest time in an object's `managedFields`. It has whole seconds. */
 export interface LastManagers {
@@ -65,6 +67,7 @@ export function likelyWriter(
   if (!isNewer && after.atMs < seen.fromMs - maxAgeMs) return null;
   const earlier = before?.atMs === after.atMs ? before.names : [];
   const joined = after.names.filter((name) => !earlier.includes(name));
+  if (joined.length === 0 && after.atMs < seen.fromMs - maxUnchangedAgeMs) return null;
   return [...new Set(joined.length > 0 ? joined : after.names)].sort().join(' or ');
 }
 

@@ -33,6 +33,7 @@ test.each<[string, Managers | null, Managers, string | null]>([
   ['the manager that was not there yet', { a: 100, b: 50 }, { a: 100, b: 100 }, 'b'],
   ['a manager that writes twice in a second', { a: 100 }, { a: 100 }, 'a'],
   ['nobody if the write left the managers alone', { a: 50 }, { a: 50 }, null],
+  ['nobody if it left a recent manager alone', { a: 94 }, { a: 94 }, null],
   ['nobody for an old entry', null, { a: 50 }, null],
   ['a manager whose clock is behind', { a: 20 }, { a: 30 }, 'a'],
 ])('a write in second 100 names %s', (_, before, after, writer) => {
