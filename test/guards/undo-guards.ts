@@ -197,6 +197,16 @@ export const undoGuards: readonly Guard[] = [
     caughtBy: { file: ofPlans, test: 'is waited for by a second run' },
   },
   {
+    id: 'S39-encrypted-set',
+    rule: 'S39',
+    guard: 'an encrypted StatefulSet is overwritten only with --force',
+    prevents: 'Kubernetes deletes claims, or a database starts on empty volumes.',
+    file: 'src/cluster/restore-keys/check-dependents.ts',
+    find: 'refuse(planned, encryptedSetProblem);',
+    without: ';',
+    caughtBy: { file: ofObjects, test: 'because its replicas may change' },
+  },
+  {
     id: 'S39-missing-version',
     rule: 'S39',
     guard: 'an object is refused in a version that its definition lacks',

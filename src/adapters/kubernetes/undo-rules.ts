@@ -163,6 +163,8 @@ export function isRecreated(
       const manager = metadata?.labels?.['endpointslice.kubernetes.io/managed-by'];
       return isEncrypted || undoRules.sliceControllers.some((one) => one === manager);
     }
+    case 'apiregistration.k8s.io/apiservices':
+      return metadata?.labels?.['kube-aggregator.kubernetes.io/automanaged'] !== undefined;
     case resources.endpoints: {
       const service = objectAt(`${root}/${resources.services}/${namespace}/${name}`);
       return service?.spec?.selector !== undefined;

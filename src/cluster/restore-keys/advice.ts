@@ -14,3 +14,14 @@ export function readAdvice({ key, stored }: PlannedKey, { at, outcomes }: Restor
 export function overwriteAdvice({ key }: PlannedKey): string {
   return `repeat this command with "--key ${shellQuote(printableKey(key))} --overwrite", and select nothing else`;
 }
+
+/** A volume names its claim by UID, and a copy of that claim would get a new one. */
+export function rebindAdvice({ live }: PlannedKey, volume: string): string {
+  const makeRoom = live
+    ? 'Then delete the new claim and its pod, which may destroy what was written since. '
+    : '';
+  return (
+    `If its volume ${volume} still exists, set that volume's reclaim policy to Retain, and remove its ` +
+    `spec.claimRef.uid. ${makeRoom}The next claim that is created with this name binds to it.`
+  );
+}

@@ -21,6 +21,7 @@ import {
   undoRules,
 } from '../../adapters/kubernetes/undo-rules.ts';
 import { readAdvice } from './advice.ts';
+import { isRetained } from './check-volumes.ts';
 import {
   addNeed,
   addWarning,
@@ -270,7 +271,8 @@ async function checkClaim(claim: PlannedObject, check: Check): Promise<void> {
     addWarning(planned, `e2d cannot read it, so its volume was not checked. ${volumeWarning}`);
   }
   if (!name) return;
-  const volume = await valueAfterRestore(`${check.root}/${resources.volumes}/${name}`, check);
+  const key = `${check.root}/${resources.volumes}/${name}`;
+  const volume = await valueAfterRestore(key, check);
   const { spec, status } = volume?.object ?? {};
   const { uid, namespace, name: claimName } = spec?.claimRef ?? {};
   // A reference without a UID reserves the volume for a claim by name.
@@ -281,7 +283,9 @@ async function checkClaim(claim: PlannedObject, check: Check): Promise<void> {
     return;
   }
   const isReleased = status?.phase === 'Released' || status?.phase === 'Failed';
-  const willBeDeleted = isReleased && spec?.persistentVolumeReclaimPolicy !== 'Retain';
+  // Only --force takes the policy Retain from a released volume.
+  const isKept = isRetained(volume) || (!check.force && isRetained(await check.liveValue(key)));
+  const willBeDeleted = isReleased && !isKept;
   if (volume === undefined || willBeDeleted || isMarkedForDeletion(volume)) {
     addWarning(
       planned,

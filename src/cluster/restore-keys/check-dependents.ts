@@ -38,6 +38,9 @@ export async function checkDependents(
   const objects = new Map(
     keys.filter(({ key }) => key.startsWith(`${root}/`)).map((one) => [one.key, one]),
   );
+  const claimKeys = [...objects.keys()].filter((key) =>
+    key.startsWith(`${root}/${resources.claims}/`),
+  );
   const refuse = (planned: PlannedKey, problem: string) => {
     const verb = planned.live === undefined ? 'restore' : 'revert';
     const message = `${problem} To ${verb} it anyway, pass --force.`;
@@ -45,7 +48,8 @@ export async function checkDependents(
   };
   for (const planned of objects.values()) {
     if (!isWritten(planned)) continue;
-    const lost = await lostClaims(planned, { objects, cluster, root });
+    if (isEncryptedEdit(planned, root)) refuse(planned, encryptedSetProblem);
+    const lost = await lostClaims(planned, { objects, claimKeys, cluster, root });
     if (lost.length > 0) {
       const claims =
         lost.length > 1 ? `${lost[0]} and ${lost.length - 1} more are` : `${lost[0]} is`;
@@ -82,17 +86,27 @@ export function refuseWithoutNeeds(keys: readonly PlannedKey[], reason: RefusalR
   }
 }
 
+const encryptedSetProblem =
+  'It is encrypted, so e2d cannot see whether its replicas would change. More pods may start on ' +
+  'empty volumes, and with fewer, Kubernetes may delete claims. Check its claims, and correct it with kubectl.';
+
+function isEncryptedEdit({ key, stored, live }: PlannedKey, root: string): boolean {
+  if (live === undefined || !key.startsWith(`${root}/${resources.statefulSets}/`)) return false;
+  return (stored.encryptionKey ?? live.encryptionKey) !== undefined;
+}
+
 interface Surroundings {
   readonly objects: ReadonlyMap<string, PlannedKey>;
+  readonly claimKeys: readonly string[];
   readonly cluster: Cluster;
   readonly root: string;
 }
 
 /** Returns the claims that the new pods of a StatefulSet would lack. */
-async function lostClaims(set: PlannedKey, { objects, cluster, root }: Surroundings) {
+async function lostClaims(set: PlannedKey, { objects, claimKeys, cluster, root }: Surroundings) {
   if (!set.key.startsWith(`${root}/${resources.statefulSets}/`)) return [];
   const prefix = `${root}/${resources.claims}/${parseObjectKey(set.key, root)?.namespace}/`;
-  const mounts = set.mounts ?? (await formerClaims(set, (name) => objects.has(prefix + name)));
+  const mounts = set.mounts ?? (await formerClaims(set, namesUnder(prefix, claimKeys)));
   const live = await cluster.read(mounts.map((name) => prefix + name));
   const lost: string[] = [];
   for (const name of mounts) {
@@ -111,14 +125,23 @@ async function lostClaims(set: PlannedKey, { objects, cluster, root }: Surroundi
   return lost;
 }
 
+function namesUnder(prefix: string, keys: readonly string[]): readonly string[] {
+  return keys.filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));
+}
+
 /** Returns the claims of a StatefulSet that comes back. A pod that it never created had none. */
-async function formerClaims(set: PlannedKey, isPlanned: (name: string) => boolean) {
+async function formerClaims(set: PlannedKey, planned: readonly string[]) {
   const returns = set.live === undefined || cancelsDeletion(set);
-  const old = returns ? await decodeExactly(set.stored.value) : undefined;
-  if (!old) return [];
+  if (!returns) return [];
+  const old = await decodeExactly(set.stored.value);
+  // Without the templates of an encrypted one, only the names of its claims show them.
+  const suffix = `-${set.key.split('/').at(-1)}-`;
+  if (!old) return planned.filter((name) => name.replace(/\d+$/, '').endsWith(suffix));
   const scaledTo = (replicas: unknown) => ({ ...old, spec: { ...Object(old['spec']), replicas } });
   const unused = new Set(claimsOnlyOf(old, scaledTo(fieldAt(old, 'status', 'replicas') ?? 0)));
-  return claimsOnlyOf(old, scaledTo(0)).filter((name) => isPlanned(name) || !unused.has(name));
+  return claimsOnlyOf(old, scaledTo(0)).filter(
+    (name) => planned.includes(name) || !unused.has(name),
+  );
 }
 
 /** A running pod keeps the volume that it has mounted, also after its claim was exchanged. */

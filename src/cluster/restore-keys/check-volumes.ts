@@ -49,7 +49,9 @@ export async function checkVolumes(
     if (claim !== undefined && isWritten(claim)) addNeed(volume, claim);
     // The controller looks for the claim of a released volume only in its cache, which lags.
     if (!['Released', 'Failed'].includes(object?.status?.phase ?? '')) continue;
-    refuse(releasedMessage);
+    if (isRetained(volume.live))
+      refuseUnlessForced(volume, { reason: 'volume-in-use', message: retainedMessage }, options);
+    else refuse(releasedMessage);
     if (claim?.verdict.action === 'create' && volume.live === undefined)
       refuseUnlessForced(claim, { reason: 'volume-in-use', message: lostMessage }, options);
   }
@@ -79,9 +81,18 @@ const encryptedMessage =
 const lostMessage =
   'Its volume cannot be restored, so the claim would become Lost. Pods that mount it stay Pending ' +
   'until you create a new claim. A StatefulSet creates one itself, and starts with an empty volume.';
+const retainedMessage =
+  'It is released now, so its old reclaim policy would make Kubernetes destroy its data. Repeat ' +
+  'this command when it is bound again.';
 const releasedMessage =
   'It was already released, so Kubernetes has destroyed its data or would do so. If the data ' +
   'still exists, restore the volume from a point in time when it was bound.';
+
+/** Tells whether Kubernetes keeps the data of a volume, also without its claim. */
+export function isRetained(volume: InspectedValue | undefined): boolean {
+  const policy = volume?.object?.spec?.persistentVolumeReclaimPolicy;
+  return policy === 'Retain' && !isMarkedForDeletion(volume);
+}
 
 async function readLive(key: string, cluster: Pick<RawKeys, 'read'>) {
   const live = (await cluster.read([key])).get(key);

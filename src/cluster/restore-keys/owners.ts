@@ -13,7 +13,7 @@ import {
   isReplaceable,
   restoreRank,
 } from '../../adapters/kubernetes/undo-rules.ts';
-import { readAdvice } from './advice.ts';
+import { readAdvice, rebindAdvice } from './advice.ts';
 import {
   addNeed,
   addWarning,
@@ -79,6 +79,12 @@ export function groupByOwner(
     waitingFor.delete(first);
     for (const member of group) {
       if (isWritten(member)) checkOwners(member, byUid, others, options);
+      else if (isExchangeable(member)) {
+        // Its conflict advises --overwrite, which must not end in another refusal.
+        const trial: PlannedKey = { ...member, verdict: { action: 'overwrite' }, needs: [] };
+        checkOwners(trial, byUid, others, options);
+        if (trial.verdict.action === 'refuse') member.verdict = trial.verdict;
+      }
       for (const dependent of dependents.get(member) ?? []) {
         const count = waitingFor.get(dependent);
         if (count === 1) {
@@ -179,7 +185,8 @@ export async function findOwners(
   );
   const found = new Map<string, InspectedValue | undefined>();
   for (const planned of objects.values()) {
-    for (const owner of isWritten(planned) ? ownersOf(planned.stored) : []) {
+    if (!isWritten(planned) && !isExchangeable(planned)) continue;
+    for (const owner of ownersOf(planned.stored)) {
       const id = ownerId(owner, planned, options);
       for (const key of await live.keysOf(owner, planned.key)) {
         if (found.get(id) !== undefined) break;
@@ -189,6 +196,13 @@ export async function findOwners(
     }
   }
   return found;
+}
+
+/** Tells whether a bound claim is refused because a new one has its name. */
+function isExchangeable(planned: PlannedKey): boolean {
+  const { verdict, stored } = planned;
+  const isConflict = verdict.action === 'refuse' && verdict.reason === 'conflict';
+  return isConflict && stored.object?.spec?.volumeName !== undefined && isReturning(planned);
 }
 
 function isReturning({ live, stored }: PlannedKey): boolean {
@@ -243,11 +257,9 @@ function checkOwners(
   ) {
     planned.verdict = skip('recreated');
   } else {
-    // A volume names its claim by UID, and a copy of the claim would get a new one.
-    const volume = planned.live ? undefined : stored.object?.spec?.volumeName;
+    const volume = isReturning(planned) ? stored.object?.spec?.volumeName : undefined;
     const advice = volume
-      ? `If its volume ${volume} still exists, set its reclaim policy to Retain, and remove its ` +
-        `spec.claimRef.uid. Then create a new claim with this name and "volumeName: ${volume}".`
+      ? rebindAdvice(planned, volume)
       : `${readAdvice(planned, options)}, and apply it without its ownerReferences.`;
     refuse(
       `Its owner ${names} was replaced by a new object, so Kubernetes would delete it again. ${advice}`,

@@ -101,7 +101,14 @@ function reportLoss(planned: PlannedKey, fate: 'deleted' | 'replaced', { warn }:
     : 'It was deleted again after the restore. It has no owner, so find the controller or ' +
       'client that deletes it, and stop that.';
   const replaced = ' A new object now has its name. Delete that object first.';
-  const message = fate === 'replaced' ? `${cause}${replaced}` : cause;
+  // An object with a finalizer, such as every claim, is written once more when its deletion begins.
+  const marked =
+    stored.encryptionKey !== undefined && stored.version > 1
+      ? 'It is encrypted, and may have been marked for deletion already, as every claim is before ' +
+        `it goes. First try its version at revision ${stored.modRevision - 1}, with a period that ` +
+        'starts there, or with "e2d snapshot restore-keys --at". If that fails too: '
+      : '';
+  const message = `${marked}${cause}${fate === 'replaced' ? replaced : ''}`;
   planned.verdict = { action: 'refuse', reason: 'deleted-again', message };
 }
 

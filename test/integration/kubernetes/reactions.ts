@@ -16,6 +16,7 @@ export async function undoAfterReactions(plane: ControlPlane): Promise<void> {
     keepsClaimSize,
     restoresClaims,
     exchangesNewClaims,
+    rebindsOldVolume,
     refusesEmptyVolumes,
     savesCondemnedClaims,
     pointsToOwnerEdit,
@@ -245,10 +246,36 @@ async function exchangesNewClaims(operator: Operator, namespace: string): Promis
   const command = [await scaleToZero(), 'statefulset/db', '--namespace', namespace];
   await scale(2);
   expect(await mounted()).not.toEqual(before);
-  expect(await undo(1, operator, ...command)).toContain('--overwrite');
+  const advised = [
+    '--key',
+    `/registry/persistentvolumeclaims/${namespace}/data-db-0`,
+    '--overwrite',
+  ];
+  expect(await undo(1, operator, ...command)).toContain(advised.join(' '));
+  expect(await undo(0, operator, command[0]!, ...advised)).toContain('delete them: db-0.');
   expect(await undo(0, operator, ...command, '--overwrite')).toContain('delete them: db-1.');
   for (const pod of pods) await operator.plane.api.delete(pod);
   expect(await mounted()).toEqual(before);
+}
+
+/** Follows the advice for a claim whose StatefulSet was deleted and created again. */
+async function rebindsOldVolume(operator: Operator, namespace: string): Promise<void> {
+  const { api } = operator.plane;
+  const { set, claims, pods, mounted, before } = await startDatabase(operator, namespace, 'Retain');
+  const period = await operator.periodOf(() => api.delete(set));
+  for (const claim of claims) await operator.isGone(claim);
+  await api.apply(set);
+  await mounted();
+  const name = before[0]!.volume!;
+  expect(await undo(1, operator, period, 'statefulset/db', '--namespace', namespace)).toContain(
+    `If its volume ${name} still exists`,
+  );
+  const volume = manifest('v1', 'PersistentVolume', { metadata: { name } });
+  await operator.set(volume, ['spec', 'claimRef', 'uid'], undefined);
+  await api.delete(claims[0]!);
+  await operator.isGone(claims[0]!);
+  await api.delete(pods[0]!);
+  expect((await mounted())[0]?.volume).toBe(name);
 }
 
 async function refusesEmptyVolumes(operator: Operator, namespace: string): Promise<void> {

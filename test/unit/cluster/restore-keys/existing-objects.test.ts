@@ -3,6 +3,7 @@ import { patchOf } from '../../../../src/cluster/restore-keys/existing-objects.t
 import type { RestoreOptions } from '../../../../src/cluster/restore-keys/key-plan.ts';
 import {
   encode,
+  encrypted,
   type MemoryKeys,
   type Objects,
   outcomeOf,
@@ -316,7 +317,46 @@ describe('S39: a StatefulSet that was deleted', () => {
   });
 });
 
+describe('S39: an encrypted StatefulSet', () => {
+  test('is overwritten only with --force, because its replicas may change', async () => {
+    const versions = [`${encrypted}2`, `${encrypted}3`] as const;
+    expect((await undo(db, versions)).reason).toBe('dependent-missing');
+    expect((await undo(db, versions, { force: true })).reason).toBe('overwrite');
+  });
+
+  test('returns only if the claims with its name do', async () => {
+    const stored = { [db]: encrypted, [claim]: { spec: { volumeName: 'v' } } };
+    const live = { 'secrets/other/a': encrypted };
+    expect((await plan(stored, live)).outcome(db)).toBe('create');
+    const taken = { ...live, 'persistentvolumes/v': bound('other') };
+    expect((await plan(stored, taken)).outcome(db)).toBe('dependent-missing');
+  });
+});
+
 describe('S37: the advice', () => {
+  test('is not --overwrite for a claim whose owner was replaced too', async () => {
+    const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'db', uid: db }];
+    const old = { metadata: { ownerReferences }, spec: { volumeName: 'v' } };
+    const other = { metadata: { uid: 'new' } };
+    const { message } = await undo(claim, [old, {}, other], { live: { [db]: other } });
+    expect(message).toMatch(/was replaced .* delete the new claim and its pod/);
+  });
+
+  test('does not call the data of a retained volume destroyed', async () => {
+    const volume = (persistentVolumeReclaimPolicy: string, phase = 'Bound') => ({
+      spec: {
+        persistentVolumeReclaimPolicy,
+        claimRef: { uid: claim, namespace: 'shop', name: 'data-db-0' },
+      },
+      status: { phase },
+    });
+    const versions = [volume('Delete'), volume('Retain'), volume('Retain', 'Released')] as const;
+    const stored = { [claim]: { spec: { volumeName: 'v' } } };
+    const { message, find } = await undo('persistentvolumes/v', versions, { stored });
+    expect(message).toContain('when it is bound again');
+    expect(find(claim)?.warnings).toEqual([expect.stringContaining('will be bound again')]);
+  });
+
   test('is to delete an object only if that is harmless, and to overwrite only its key', async () => {
     const node = await undo('minions/a', [{ spec: {} }, { spec: { providerID: 'a' } }]);
     expect([node.reason, node.message.includes('delete')]).toEqual(['irreversible', false]);
@@ -340,4 +380,13 @@ describe('S37: the advice', () => {
       'get-key /registry/secrets/shop/a --at 41 --yaml',
     );
   });
+});
+
+test('the APIService of a definition is left to the API server', async () => {
+  const [own, other] = ['v1.a.io', 'v1.b.io'].map(
+    (name) => `apiregistration.k8s.io/apiservices/${name}`,
+  );
+  const labels = { 'kube-aggregator.kubernetes.io/automanaged': 'true' };
+  const { outcome } = await plan({ [own!]: { metadata: { labels } }, [other!]: {} });
+  expect([own!, other!].map(outcome)).toEqual(['recreated', 'create']);
 });

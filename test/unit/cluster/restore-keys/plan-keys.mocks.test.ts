@@ -398,6 +398,15 @@ describe('the check after the write', () => {
     expect(JSON.stringify(find(leaf)?.verdict)).toContain('A new object now has its name');
   });
 
+  test('says that an encrypted object may have been marked for deletion', async () => {
+    const claim = 'persistentvolumeclaims/shop/a';
+    const { groups, cluster, find } = await plan({ [claim]: encrypted }, { [leaf]: encrypted });
+    vi.mocked(pause).mockImplementation(async () => void remove(claim)(cluster));
+    const { signal } = new AbortController();
+    await putBack(groups, { keys: cluster, signal, warn: vi.fn(), inform: vi.fn() });
+    expect(JSON.stringify(find(claim)?.verdict)).toContain('First try its version at revision 0');
+  });
+
   test('does not fail for a Job whose TTL has expired', async () => {
     const stored = { [job]: { spec: { ttlSecondsAfterFinished: 0 } } };
     const { outcome, warn } = await restore(stored, remove(job));
