@@ -1,4 +1,5 @@
 import { shellQuote } from '../../../machines/shell-quote.ts';
+import { quotedCommand } from '../../../machines/suggested-command.ts';
 import type { PlannedKey, RestoreOptions } from './key-plan.ts';
 import { printableKey } from './selector.ts';
 
@@ -6,8 +7,8 @@ import { printableKey } from './selector.ts';
 export function readAdvice({ key, stored }: PlannedKey, { at, outcomes }: RestoreOptions): string {
   // The backup may not reach back to the revision that wrote the value.
   const point = at ?? outcomes?.get(key)?.storedAt ?? (stored.modRevision || undefined);
-  const flag = point === undefined ? '' : ` --at ${shellQuote(String(point))}`;
-  return `Read it with "e2d snapshot get-key ${shellQuote(printableKey(key))}${flag} --yaml"`;
+  const flags = point === undefined ? [] : ['--at', String(point)];
+  return `Read it with ${quotedCommand('snapshot', 'get-key', printableKey(key), ...flags, '--yaml')}`;
 }
 
 /** `--overwrite` applies to all selected keys, and would discard their later changes too. */

@@ -1,3 +1,4 @@
+import { quotedCommand } from '../../../machines/suggested-command.ts';
 import { EtcdError } from '../../adapters/etcd/client/etcd-error.ts';
 import {
   type ConditionalPut,
@@ -101,15 +102,20 @@ function reportLoss(planned: PlannedKey, fate: 'deleted' | 'replaced', { warn }:
     : 'It was deleted again after the restore. It has no owner, so find the controller or ' +
       'client that deletes it, and stop that.';
   const replaced = ' A new object now has its name. Delete that object first.';
-  // An object with a finalizer, such as every claim, is written once more when its deletion begins.
   const marked =
-    stored.encryptionKey !== undefined && stored.version > 1
-      ? 'It is encrypted, and may have been marked for deletion already, as every claim is before ' +
-        `it goes. First try its version at revision ${stored.modRevision - 1}, with a period that ` +
-        'starts there, or with "e2d snapshot restore-keys --at". If that fails too: '
-      : '';
+    stored.encryptionKey !== undefined && stored.version > 1 ? markedAdvice(planned) : '';
   const message = `${marked}${cause}${fate === 'replaced' ? replaced : ''}`;
   planned.verdict = { action: 'refuse', reason: 'deleted-again', message };
+}
+
+/** An object with a finalizer is written once more when its deletion begins. */
+function markedAdvice({ key, stored }: PlannedKey): string {
+  const [name, at] = [printableKey(key), stored.modRevision - 1];
+  const command = quotedCommand('snapshot', 'restore-keys', '--key', name, '--at', at);
+  return (
+    'It is encrypted, and may have been marked for deletion already, as every claim is before it ' +
+    `goes. First try its previous version, with ${command}. If that fails too: `
+  );
 }
 
 type Cluster = Pick<RawKeys, 'read' | 'putAll'>;

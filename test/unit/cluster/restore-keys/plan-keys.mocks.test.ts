@@ -404,7 +404,9 @@ describe('the check after the write', () => {
     vi.mocked(pause).mockImplementation(async () => void remove(claim)(cluster));
     const { signal } = new AbortController();
     await putBack(groups, { keys: cluster, signal, warn: vi.fn(), inform: vi.fn() });
-    expect(JSON.stringify(find(claim)?.verdict)).toContain('First try its version at revision 0');
+    expect(JSON.stringify(find(claim)?.verdict)).toContain(
+      `restore-keys --key /registry/${claim} --at 0`,
+    );
   });
 
   test('does not fail for a Job whose TTL has expired', async () => {
