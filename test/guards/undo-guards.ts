@@ -2,7 +2,7 @@ import type { Guard } from './guard.ts';
 
 const file = 'test/unit/cluster/restore-keys/dangerous-writes.test.ts';
 const ofUndo = 'test/unit/cluster/restore-keys/undo.test.ts';
-const ofPlans = 'test/unit/cluster/restore-keys/plan-keys.mocks.test.ts';
+const ofSweeps = 'test/unit/cluster/restore-keys/cancel-sweeps.test.ts';
 const ofObjects = 'test/unit/cluster/restore-keys/existing-objects.test.ts';
 
 export const undoGuards: readonly Guard[] = [
@@ -184,7 +184,7 @@ export const undoGuards: readonly Guard[] = [
     file: 'src/cluster/restore-keys/cancel-sweeps.ts',
     find: 'shown.has(key) || ofSweep.has(key)',
     without: 'key.length > 0',
-    caughtBy: { file: ofPlans, test: 'adds only its contents' },
+    caughtBy: { file: ofSweeps, test: 'adds only its contents' },
   },
   {
     id: 'S39-namespace-finalizer',
@@ -194,7 +194,7 @@ export const undoGuards: readonly Guard[] = [
     file: 'src/cluster/restore-keys/cancel-sweeps.ts',
     find: 'await restoreFinalizers(one, root, context);',
     without: '',
-    caughtBy: { file: ofPlans, test: 'is waited for by a second run' },
+    caughtBy: { file: ofSweeps, test: 'is waited for by a second run' },
   },
   {
     id: 'S39-encrypted-set',
