@@ -159,6 +159,6 @@ async function namePods(claim: PlannedKey, cluster: Cluster, root: string): Prom
   if (pods.length === 0) return;
   addWarning(
     claim,
-    `Its pods keep the new volume until they restart. Afterwards, delete them: ${pods.join(', ')}.`,
+    `Its pods keep the new volume until they restart. When this command has finished, delete them: ${pods.join(', ')}.`,
   );
 }

@@ -246,6 +246,11 @@ function checkOwners(
     );
   } else if (isOwnerSkipped && !isCondemnedClaim(key, root, stored.object)) {
     planned.verdict = verdict;
+  } else if (!fates.includes('replaced') && !isReturning(planned)) {
+    refuse(
+      `Its old owner ${names} does not exist, so Kubernetes would delete it. Restore that owner ` +
+        'first, or correct the other fields with kubectl.',
+    );
   } else if (!fates.includes('replaced')) {
     refuse(
       `Its owner ${names} does not exist, so Kubernetes would delete it again. Restore the owner ` +

@@ -128,7 +128,10 @@ describe('S39: the undo of an edit', () => {
   test('does not give an object back to an owner that is gone', async () => {
     const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'Deployment', name: 'web', uid: web }];
     const versions = [{ metadata: { ownerReferences } }, {}] as const;
-    expect((await undo('configmaps/shop/a', versions)).reason).toBe('owner-missing');
+    expect(await undo('configmaps/shop/a', versions)).toMatchObject({
+      reason: 'owner-missing',
+      message: expect.stringContaining('would delete it. Restore that owner first'),
+    });
     expect((await undo('configmaps/shop/a', versions, { live: { [web]: {} } })).reason).toBe(
       'overwrite',
     );
