@@ -78,7 +78,7 @@ async function compareKeys(database: string, { marks }: PointKeys) {
 }
 
 /** A running etcd may reuse a page during the read. Damage may be the reason for the restore. */
-async function retried<T>(read: () => Promise<T>): Promise<T | null> {
+export async function retried<T>(read: () => Promise<T>): Promise<T | null> {
   return read()
     .catch(read)
     .catch(read)

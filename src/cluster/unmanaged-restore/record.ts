@@ -3,11 +3,10 @@ import { z } from 'zod';
 import { readDatabaseEnd } from '../../adapters/etcd/data-dir/database-end.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
 import { writeFileAtomically } from '../../base/files/atomic-file.ts';
-import { isFile } from '../../base/files/exists.ts';
 import { nullIfMissing } from '../../base/files/missing.ts';
 import { readText } from '../../base/files/text.ts';
 import { refused } from '../recovery/refusals.ts';
-import { readLocalOwner } from './local-cluster.ts';
+import { readLocalOwner, retried } from './local-cluster.ts';
 import { databaseOf, memberSchema, type UnmanagedMember } from './member.ts';
 
 /** The directory in the data directory, and in a separate WAL directory, where a restore works. */
@@ -82,12 +81,11 @@ export async function isUnused(record: RestoreRecord | null): Promise<boolean> {
   return end?.revision === record.point.finalRevision;
 }
 
-/** Tells whether etcd ran on after the confirmation, and has then lost its data. */
+/** Tells whether etcd ran on after the confirmation, and has then lost or damaged its data. */
 export async function isOvertaken({ stage, member, revisionBefore }: RestoreRecord) {
   if (stage !== 'confirmed' || revisionBefore === undefined) return false;
-  if (!(await isFile(databaseOf(member)))) return true;
-  const end = await readDatabaseEnd(databaseOf(member)).catch(() => null);
-  return end !== null && end.revision < revisionBefore;
+  const end = await retried(() => readDatabaseEnd(databaseOf(member)));
+  return end === null || end.revision < revisionBefore;
 }
 
 /** Reads the last restore of this member. Null if there is none, or if its data was lost since. */

@@ -3,7 +3,7 @@ import { timeInName } from '../../../adapters/etcd/data-dir/member-layout.ts';
 import { E2dError, textOf } from '../../../base/errors/e2d-error.ts';
 import { refused } from '../../../cluster/recovery/refusals.ts';
 import { carryOut, exchangeData } from '../../../cluster/unmanaged-restore/carry-out.ts';
-import { hasLostIncoming } from '../../../cluster/unmanaged-restore/exchange-data.ts';
+import { hasData, hasLostIncoming } from '../../../cluster/unmanaged-restore/exchange-data.ts';
 import { hasReached, type RestoreRecord } from '../../../cluster/unmanaged-restore/record.ts';
 import {
   findWhatStops,
@@ -97,7 +97,8 @@ export async function repeat(record: RestoreRecord, context: RestoreContext): Pr
     };
     await confirmUnlessYes(question, invocation, context.session.signal);
   }
-  await finishing(context, async () => record);
+  const isGone = isUntouched(record) && !(await hasData(record.member));
+  await finishing(context, async () => (isGone ? { ...record, old: null } : record));
 }
 
 /** Only the command for the other members builds the same data again, as "latest" may have moved. */

@@ -286,7 +286,9 @@ describe.skipIf(blocker !== null)(`e2d restore --unmanaged (${blocker ?? 'real'}
     await machine.run(`mv ${data}/member /var/lib/etcd/lost`);
     const afterLoss = `${command} --dry-run --initial-cluster n4=${urlOf('n4', 2380)} 2>&1`;
     expect(await machine.run(afterLoss)).toContain('This replaces the unfinished restore');
-    await machine.run(`mv /var/lib/etcd/lost ${data}/member`);
+    await machine.run(`mkdir -p ${data}/member/snap; echo damaged > ${data}/member/snap/db`);
+    expect(await machine.run(afterLoss)).toContain('This replaces the unfinished restore');
+    await machine.run(`rm -r ${data}/member; mv /var/lib/etcd/lost ${data}/member`);
     await killAfterStep(machine, command, 'stopped');
     await machine.run(`rm -r ${data}/.e2d-restore/member*`);
     const rebuild = /same data again, run: (.*)/.exec(await machine.fails(command))?.[1] ?? 'false';
