@@ -2,6 +2,7 @@
 
 import type { LogPosition } from '../backup/snapshot-order.ts';
 import type { LostCluster } from '../backup/snapshot-record.ts';
+import { revisionJump } from '../backup/stored-lineage.ts';
 
 /** Compares etcd with the end of a backup. It counts a sample of the keys that have no lease. */
 export interface KeyComparison {
@@ -74,7 +75,10 @@ function sourceOf(all: readonly EarlierBackup[], evidence: LossEvidence): Earlie
   if (withSameKeys !== undefined) return withSameKeys;
   if (isGap(evidence)) return last;
   // An export can be so old that the backup knows none of its keys.
-  const isBumped = all.every(({ cluster }) => restoredRevision > cluster.revision);
+  // A compaction removes the mark of a bump, but leaves its size.
+  const isBumped =
+    (bumpedTo > 0 || restoredRevision > revisionJump / 2) &&
+    all.every(({ cluster }) => restoredRevision > cluster.revision);
   if (isBumped) return hasEarlierKeys(evidence, restoredRevision) ? (all[0] ?? last) : last;
   const stored = last.keys?.stored ?? null;
   const hadNothingToLose = stored === 0;
