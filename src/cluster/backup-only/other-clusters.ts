@@ -28,6 +28,7 @@ export class OtherClusters {
   readonly #access: SourceAccess;
   #found: ReadonlyMap<string, ClusterId> = new Map();
   #warnings: readonly string[] = [];
+  #warningSource: PinnedEndpoint | undefined;
   /** The members that did not answer the last check. */
   #silent: readonly MemberId[] = [];
   #last: LastCheck | null = null;
@@ -41,8 +42,9 @@ export class OtherClusters {
     return this.#found;
   }
 
+  /** S37: without the connection, the others may be lost too, and "do not restore" would be wrong. */
   get warnings(): readonly string[] {
-    return this.#warnings;
+    return this.#warningSource?.lost.aborted ? [] : this.#warnings;
   }
 
   /** Asks the other endpoints if that is due. Resolves to the new warnings, and never rejects. */
@@ -76,6 +78,7 @@ export class OtherClusters {
     );
     const lasting = silent.filter(({ id }) => isSame && !hasLostData && this.#silent.includes(id));
     this.#silent = silent.map(({ id }) => id);
+    this.#warningSource = source;
     this.#warnings = [...new Set(warnings), ...lasting.map(silentWarning)];
     return this.#warnings.filter((warning) => !before.includes(warning));
   }

@@ -49,6 +49,15 @@ test('S22: e2d backup reports an endpoint of another cluster, and never fails ov
   await expect(reconnect()).rejects.toThrow('b belongs to another cluster (c2)');
 });
 
+test('S37: the advice about other members ends with the connection that it came from', async () => {
+  const [access, connection] = [accessTo(new Map([['b', 'c2']])), new AbortController()];
+  const others = new OtherClusters(access);
+  await others.refresh({ url: 'a', lost: connection.signal } as PinnedEndpoint, cluster);
+  expect(others.warnings).toHaveLength(1);
+  connection.abort();
+  expect(others.warnings).toEqual([]);
+});
+
 test('e2d backup follows a cluster that was restored with a new ID', async () => {
   const clusters = new Map(Object.entries({ a: 'c1', b: 'c1' }));
   const { warnings, reconnect } = await connectedTo(clusters);
