@@ -81,9 +81,13 @@ export async function isUnused(record: RestoreRecord | null): Promise<boolean> {
   return end?.revision === record.point.finalRevision;
 }
 
-/** Tells whether etcd ran on after the confirmation, and has then lost or damaged its data. */
-export async function isOvertaken({ stage, member, revisionBefore }: RestoreRecord) {
+/** A cluster that was wiped can pass its old revision, so only a recent confirmation counts. */
+const maxConfirmationAgeMs = 10 * 60_000;
+
+/** Tells whether etcd ran on after the confirmation, and may have lost or damaged its data since. */
+export async function isOvertaken({ stage, member, revisionBefore, confirmedAt }: RestoreRecord) {
   if (stage !== 'confirmed' || revisionBefore === undefined) return false;
+  if (Date.now() - Date.parse(confirmedAt) > maxConfirmationAgeMs) return true;
   const end = await retried(() => readDatabaseEnd(databaseOf(member)));
   return end === null || end.revision < revisionBefore;
 }
