@@ -152,8 +152,8 @@ function newerWritesWarning({ point, local }: PreparedRestore): string | null {
   return (
     `This member has writes up to revision ${local.revision}, but the restore point is the end of ` +
     `the backup, at revision ${revision}. To keep them, do not restore yet. With quorum, let ` +
-    '"e2d backup" catch up. If quorum is permanently lost, stop the other members, restart this ' +
-    "one once with etcd's --force-new-cluster, and add the others again."
+    '"e2d backup" catch up. If quorum is permanently lost, see ' +
+    'docs/runbooks/etcd-lost-its-data.md#one-member-still-has-the-data'
   );
 }
 
