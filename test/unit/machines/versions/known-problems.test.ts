@@ -108,9 +108,13 @@ test('S23: etcd is never started with --force-new-cluster', () => {
     'src/adapters/etcd/flags/known-flags.ts',
     // This rejects the flag when an operator passes it.
     'src/base/config/extra-arguments.ts',
+    // This and the last two refuse to restore an unmanaged member that is configured with it.
+    'src/cli/restore/unmanaged/steps.ts',
     // These two drop it from an adopted etcd, in the plan and in the fallback.
     'src/cluster/adoption/differences.ts',
     'src/cluster/adoption/first-restart.ts',
+    'src/cluster/unmanaged-restore/carry-out.ts',
+    'src/cluster/unmanaged-restore/member.ts',
   ]);
 });
 
