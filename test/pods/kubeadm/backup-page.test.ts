@@ -87,6 +87,8 @@ async function expectRestored(output: string, expected: Expected): Promise<numbe
   await writer.hasWritten(10, 300_000);
   const discarded = await writer.assertRestored(revisions);
   expect(await setting('data.value')).toBe(value);
+  // If the pod's node is lost, writes fall into a gap until Kubernetes has replaced the pod.
+  await eventually(`${inPod} e2d status --check`);
   await writeAndBackUp(`after-${value}`);
   await eventually(`${inPod} e2d snapshot verify --max-age 1m`);
   expect(await revision()).toBeGreaterThan(revisions.restored + 900_000_000);
