@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import { readDatabaseEnd } from '../../adapters/etcd/data-dir/database-end.ts';
+import { systemClock } from '../../base/clock/clock.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
 import { writeFileAtomically } from '../../base/files/atomic-file.ts';
 import { nullIfMissing } from '../../base/files/missing.ts';
@@ -87,7 +88,8 @@ const maxConfirmationAgeMs = 10 * 60_000;
 /** Tells whether etcd ran on after the confirmation, and may have lost or damaged its data since. */
 export async function isOvertaken({ stage, member, revisionBefore, confirmedAt }: RestoreRecord) {
   if (stage !== 'confirmed' || revisionBefore === undefined) return false;
-  if (Date.now() - Date.parse(confirmedAt) > maxConfirmationAgeMs) return true;
+  if (systemClock.wallTime().getTime() - Date.parse(confirmedAt) > maxConfirmationAgeMs)
+    return true;
   const end = await retried(() => readDatabaseEnd(databaseOf(member)));
   return end === null || end.revision < revisionBefore;
 }
