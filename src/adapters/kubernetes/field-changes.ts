@@ -94,7 +94,7 @@ export function revertEdit(
 /** Returns null if the elements cannot be told apart, or if the edit has changed their order. */
 function revertList(versions: Versions, conflicts: FieldPath[], path: FieldPath) {
   const lists = versions.map((one): readonly unknown[] => (Array.isArray(one) ? one : []));
-  // In other lists of strings, such as arguments, an element means nothing by itself.
+  // In other lists of strings, such as arguments, an element's meaning depends on its position.
   const idField = path.at(-1) === 'finalizers' ? '' : idFieldOf(lists);
   if (idField === undefined) return null;
   const [before = new Map(), after = new Map(), now = new Map()] = lists.map(

@@ -53,7 +53,7 @@ export interface KeyTask {
   readonly pinned: { readonly args: readonly string[]; readonly flags: readonly string[] };
   /** Sees the plan before it is shown, and may throw. Returns more text for the preview. */
   review(keys: readonly PlannedKey[]): Promise<readonly string[]>;
-  /** Reads the values again, if a deletion that goes on can add to them. */
+  /** Reads the values again, if a running deletion can add to them. */
   readonly reread?: Reread;
   /** The start of the last sentence, such as `Restored 2 keys`. */
   summary(written: number): string;

@@ -5,7 +5,7 @@ import { isDeleting } from '../deletion.ts';
 import { afterRevision, timelineChanges } from './timeline-changes.ts';
 
 /**
- * A controller goes on emptying a namespace or a definition after its deletion was cancelled. Returns
+ * A controller keeps emptying a namespace or a definition after its deletion was cancelled. Returns
  * the revision of the last deletion before a pause, and whether the backup has that pause yet.
  */
 export async function findLastPass(
