@@ -1,12 +1,8 @@
-import { createHash, randomBytes } from 'node:crypto';
-import { createReadStream, existsSync } from 'node:fs';
-import { appendFile, mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { RestoreWork } from '../machines/backup/snapshot-record.ts';
-import { createEtcdEndpoint } from '../src/adapters/etcd/client/create-endpoint.ts';
-import { BoltSource } from '../src/adapters/etcd/data-dir/bolt-copy.ts';
-import { BoltWriter, bucketValue, TreeWriter } from '../src/adapters/etcd/data-dir/bolt-writer.ts';
-import { MessageWriter } from '../src/adapters/etcd/data-dir/protobuf.ts';
 import { openFileStore } from '../src/adapters/object-stores/directory/store.ts';
 import type { ObjectStore } from '../src/adapters/object-stores/object-store.ts';
 import { listChangeLog } from '../src/cluster/backup/change-log/segments/change-log-layout.ts';
@@ -14,12 +10,9 @@ import { chunksOf } from '../src/cluster/backup/change-log/segments/fetch-segmen
 import { estimateUnpackedBytes } from '../src/cluster/backup/change-log/unpacked-size.ts';
 import { KeyChanges, type KeyDigests } from '../src/cluster/backup/digests/key-digests.ts';
 import { keyFromFile } from '../src/cluster/backup/formats/snapshot-key.ts';
-import { snapshotSourceOf } from '../src/cluster/backup/snapshots/member-snapshot-source.ts';
-import type { SnapshotSource } from '../src/cluster/backup/snapshots/snapshot-source.ts';
-import { encodeRecord, recordName } from '../src/cluster/restore/builder/stored-form.ts';
 import { BusyLog, saveSnapshotFrom } from '../test/support/busy-backup.ts';
-import { startEtcdCluster } from '../test/support/etcd-launcher.ts';
 import { kubernetesValue } from './kubernetes-values.ts';
+import { creationOf, writePodSnapshot } from './pod-snapshot.ts';
 import { keyAt, keyCountOf } from './production-day/database.ts';
 
 const { signal } = new AbortController();
@@ -35,10 +28,7 @@ export interface LargeBackup {
   readonly lastRevision: number;
 }
 
-/**
- * Fills a directory with `plain.db`, an encrypted `store` and its `key`, unless it has them. The keys
- * are written straight into the file, because etcd would take many minutes.
- */
+/** Fills a directory with `plain.db`, an encrypted `store` and its `key`, unless it has them. */
 export async function largeBackupIn(directory: string, size: Size): Promise<LargeBackup> {
   const summary = join(directory, 'backup.json');
   if (!existsSync(summary)) {
@@ -55,7 +45,7 @@ async function create(directory: string, size: Size): Promise<LargeBackup> {
   const key = await keyFromFile(join(directory, 'key'));
   const store = openFileStore(join(directory, 'store'));
   const scanned: KeyDigests[] = [];
-  const record = await saveSnapshotFrom(await filledSource(directory, keyCountOf(megabytes)), {
+  const record = await saveSnapshotFrom(await writePodSnapshot(directory, megabytes), {
     ...{ store, key, compression: 'gzip' },
     onScanned: (digests) => scanned.push(digests),
   });
@@ -71,59 +61,6 @@ async function create(directory: string, size: Size): Promise<LargeBackup> {
   store.objects.close();
   const work = { snapshotBytes: record.stored.sizeBytes, revisions, changeBytes, unpacked };
   return { work, lastRevision: record.revision + revisions };
-}
-
-function creationOf(index: number, value: Buffer) {
-  const key = Buffer.from(keyAt(index));
-  return { kind: 'put', key, value, createRevision: 2 + index, version: 1 } as const;
-}
-
-async function saveEmptyEtcd(file: string) {
-  const cluster = await startEtcdCluster(1);
-  const endpoint = createEtcdEndpoint(cluster.member(0).clientUrl);
-  try {
-    const source = snapshotSourceOf(endpoint);
-    await writeFile(file, (await source.stream({ signal })).chunks);
-    return { status: await source.status({ signal }), members: await source.members({ signal }) };
-  } finally {
-    endpoint.close();
-    await cluster.stop();
-  }
-}
-
-async function filledSource(directory: string, keyCount: number): Promise<SnapshotSource> {
-  const [empty, file] = [join(directory, 'empty.db'), join(directory, 'plain.db')];
-  const { status, members } = await saveEmptyEtcd(empty);
-  await BoltSource.read(empty, signal, (source) =>
-    BoltWriter.write(file, source.pageSize, async (writer) => {
-      const root = new TreeWriter(writer);
-      for (const [name, bucket] of source.buckets) {
-        const writing = name === 'key' ? writeKeys(writer, keyCount) : source.copy(bucket, writer);
-        root.add(Buffer.from(name), await writing, true);
-      }
-      return root.finish();
-    }),
-  );
-  const read = () => createReadStream(file, { highWaterMark: 2 ** 20 });
-  const hash = createHash('sha256');
-  for await (const chunk of read()) hash.update(chunk);
-  await appendFile(file, hash.digest());
-  return {
-    status: async () => ({ ...status, revision: 1 + keyCount }),
-    members: async () => members,
-    stream: async () => ({ totalBytes: (await stat(file)).size, chunks: read() }),
-    isSilent: async () => false,
-  };
-}
-
-async function writeKeys(writer: BoltWriter, keyCount: number): Promise<Buffer> {
-  const [tree, out] = [new TreeWriter(writer), new MessageWriter()];
-  for (let index = 0; index < keyCount; index += 1) {
-    const event = creationOf(index, kubernetesValue(index));
-    tree.add(recordName(event.createRevision), encodeRecord(out, event.createRevision, event));
-    if (writer.isFull) await writer.flush();
-  }
-  return bucketValue(tree.finish());
 }
 
 async function writeLog(

@@ -12,18 +12,12 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
 import { restoreDurationMs } from '../machines/backup/restore-time.ts';
-import {
-  type EtcdProcess,
-  emptyEtcdCluster,
-  initialClusterOf,
-  waitUntilEtcdHealthy,
-} from '../test/support/etcd-launcher.ts';
+import { type EtcdProcess, emptyEtcdCluster } from '../test/support/etcd-launcher.ts';
 import { testedE2d } from '../test/support/test-node.ts';
 import { printTable, type Row, secondsOf } from './compare.ts';
-import { runTool } from './digest-database.ts';
 import { syncDisk } from './disk.ts';
 import { type LargeBackup, largeBackupIn } from './large-backup.ts';
-import { quotaFlag } from './production-day/database.ts';
+import { restoreWithEtcdutl, serve } from './pod-snapshot.ts';
 
 const text = { type: 'string' } as const;
 const { values } = parseArgs({
@@ -41,7 +35,9 @@ try {
 }
 
 async function measure(backup: LargeBackup): Promise<readonly Row[]> {
-  const reference = await secondsUntilServing(restorePlainly);
+  const reference = await secondsUntilServing((member) =>
+    restoreWithEtcdutl(join(directory, 'plain.db'), member),
+  );
   let peakMb = Number.NaN;
   const seconds = await secondsUntilServing(async (member) => {
     peakMb = await restore(member, backup);
@@ -93,25 +89,13 @@ async function restore(member: EtcdProcess, { lastRevision }: LargeBackup): Prom
   return (JSON.parse(use).peakMb * 2 ** 20) / 1e6;
 }
 
-function restorePlainly(member: EtcdProcess): Promise<unknown> {
-  return runTool(
-    'etcdutl',
-    ...['snapshot', 'restore', join(directory, 'plain.db'), '--data-dir', member.dataDir],
-    ...['--name', member.name, '--initial-cluster', initialClusterOf([member])],
-    ...['--initial-advertise-peer-urls', member.peerUrl],
-  );
-}
-
 async function secondsUntilServing(fill: (member: EtcdProcess) => Promise<unknown>) {
   const cluster = await emptyEtcdCluster();
   try {
     const member = await cluster.addBlank();
     await syncDisk();
     const restoreS = await secondsOf(() => fill(member));
-    const startS = await secondsOf(() => {
-      member.start('new', initialClusterOf([member]), [quotaFlag]);
-      return waitUntilEtcdHealthy(member, 600_000);
-    });
+    const startS = await secondsOf(() => serve(member));
     console.error(`restore: ${restoreS.toFixed(2)} s, start of etcd: ${startS.toFixed(2)} s`);
     return restoreS + startS;
   } finally {
