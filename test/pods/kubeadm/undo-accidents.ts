@@ -36,6 +36,36 @@ export async function undoAccidents(onNode: string): Promise<void> {
   const directories = await sh('kubectl get pv -o jsonpath={..hostPath.path}');
   await sh(`ls ${directories}; kubectl delete namespace data`);
   await eventually(`for path in ${directories}; do [ ! -e $path ]; done`);
+  await eventually('[ -z "$(kubectl get pv -o name)" ]');
+}
+
+/** The StatefulSet deletes its claims when it scales down, and their volumes are retained. */
+export async function undoScaleDown(): Promise<void> {
+  const inDb = 'kubectl -n db';
+  const pods = ['db-0', 'db-1'];
+  const spec = {
+    ...workload('db', await buildImage()),
+    replicas: pods.length,
+    persistentVolumeClaimRetentionPolicy: { whenScaled: 'Delete' },
+    volumeClaimTemplates: [claim('db', 'kept')],
+  };
+  const set = { apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: { name: 'db' }, spec };
+  await create('db', [storageClass('kept', 'Retain'), set]);
+  for (const pod of pods)
+    await eventually(`${inDb} exec ${pod} -- sh -c 'echo ${pod} > /volume/file'`);
+  const claims = () => sh(`${inDb} get pvc -o jsonpath='{..metadata.uid} {..volumeName}'`);
+  const before = await claims();
+
+  await pause(betweenActionsMs);
+  await sh(`${inDb} scale statefulset/db --replicas 0`);
+  await eventually(`[ -z "$(${inDb} get pods,pvc -o name)" ]`);
+  expect(await sh('kubectl get pv -o jsonpath={..phase}')).toBe('Released Released');
+  await undoInPod('changed statefulsets/db.*replicas 2');
+  for (const pod of pods)
+    expect(await eventually(`${inDb} exec ${pod} -- cat /volume/file`)).toBe(pod);
+  expect(await claims()).toBe(before);
+  expect(await sh('kubectl get pv -o jsonpath={..phase}')).toBe('Bound Bound');
+  await sh('kubectl delete namespace db; kubectl delete pv --all');
 }
 
 async function undoLockout(onNode: string): Promise<void> {
@@ -59,13 +89,15 @@ async function undoVolumeDeletions(): Promise<void> {
     await sh(accident);
     await pause(betweenActionsMs);
   }
-  const inTerminal = inPod.replace('exec', 'exec -it');
-  const undo = async (action: string) =>
-    sh(
-      confirming(`${inTerminal} e2d undo ${await findAction(`${inPod} e2d undo`, action)}`, 'undo'),
-    );
-  expect(await undo('deleted persistentvolumeclaims/in-use')).toContain('cancels its deletion');
-  expect(await undo('deleted.*deployments/forced')).toContain('/registry/persistentvolumes/');
+  expect(await undoInPod('deleted persistentvolumeclaims/in-use')).toContain(
+    'cancels its deletion',
+  );
+  expect(await undoInPod('deleted.*deployments/forced')).toContain('/registry/persistentvolumes/');
+}
+
+async function undoInPod(pattern: string): Promise<string> {
+  const id = await findAction(`${inPod} e2d undo`, pattern);
+  return sh(confirming(`${inPod.replace('exec', 'exec -it')} e2d undo ${id}`, 'undo'));
 }
 
 /** Returns the ID of the newest action that matches. The backup lags by a few seconds. */
@@ -76,38 +108,53 @@ async function findAction(list: string, pattern: string): Promise<string> {
 
 async function createVolumes(): Promise<void> {
   const image = await buildImage();
-  const storageClass = {
-    apiVersion: 'storage.k8s.io/v1',
-    kind: 'StorageClass',
-    metadata: { name: 'host' },
-    provisioner: 'kubernetes.io/host-path',
-    reclaimPolicy: 'Delete',
-  };
-  const items = [storageClass, ...names.flatMap((name) => [claim(name), deployment(name, image)])];
-  await sh(`kubectl create namespace data
-    echo '${JSON.stringify({ apiVersion: 'v1', kind: 'List', items })}' | ${kubectl} create -f -`);
+  const items = names.flatMap((name) => {
+    const volumes = [{ name, persistentVolumeClaim: { claimName: name } }];
+    const spec = workload(name, image, volumes);
+    return [
+      claim(name, 'host'),
+      { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name }, spec },
+    ];
+  });
+  await create('data', [storageClass('host', 'Delete'), ...items]);
   for (const name of names)
     await eventually(`${kubectl} exec deploy/${name} -- sh -c 'echo ${name} > /volume/file'`);
 }
 
-function claim(name: string) {
+async function create(namespace: string, items: readonly object[]): Promise<void> {
+  const list = JSON.stringify({ apiVersion: 'v1', kind: 'List', items });
+  await sh(`kubectl create namespace ${namespace}
+    echo '${list}' | kubectl -n ${namespace} create -f -`);
+}
+
+function storageClass(name: string, reclaimPolicy: 'Delete' | 'Retain') {
+  return {
+    apiVersion: 'storage.k8s.io/v1',
+    kind: 'StorageClass',
+    metadata: { name },
+    provisioner: 'kubernetes.io/host-path',
+    reclaimPolicy,
+  };
+}
+
+function claim(name: string, storageClassName: string) {
   const resources = { requests: { storage: '1Mi' } };
-  const spec = { storageClassName: 'host', accessModes: ['ReadWriteOnce'], resources };
+  const spec = { storageClassName, accessModes: ['ReadWriteOnce'], resources };
   return { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name }, spec };
 }
 
-function deployment(name: string, image: string) {
+/** Returns the spec of a workload whose pods mount the volume `name`. */
+function workload(name: string, image: string, volumes: readonly object[] = []) {
   const volumeMounts = [{ name, mountPath: '/volume' }];
   const pod = {
     containers: [{ name, image, command: ['sleep', 'infinity'], volumeMounts }],
-    volumes: [{ name, persistentVolumeClaim: { claimName: name } }],
+    volumes,
     securityContext: { runAsUser: 0 },
     terminationGracePeriodSeconds: 1,
     tolerations: [{ operator: 'Exists' }],
   };
   const labels = { app: name };
-  const spec = { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: pod } };
-  return { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name }, spec };
+  return { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: pod } };
 }
 
 /** Returns all lasting objects by UID, without the fields that controllers rewrite. */
