@@ -54,6 +54,10 @@ export class PlainMember {
     return `${this.#scheme}://${this.host}:2380`;
   }
 
+  get dataDir(): string {
+    return this.#directory;
+  }
+
   get etcdPid(): number {
     if (this.#etcd?.pid === undefined) throw new Error(`etcd of ${this.host} was not started`);
     return this.#etcd.pid;

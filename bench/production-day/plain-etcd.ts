@@ -20,6 +20,7 @@ export function plainEtcd(seed: string) {
   const firstMember = etcdctlFlags([cluster.nodes[0]!.gateway.endpoint]);
   const saved = join(tmpdir(), 'saved.db');
   return {
+    cluster,
     members: cluster.nodes,
     client: cluster.tls!.client,
     daemons: () => [],
@@ -51,13 +52,13 @@ export function plainEtcd(seed: string) {
       await cluster.isHealthy(100);
       return 0;
     },
-    restore: (file: string = seed) => restoreAndStart(cluster, file),
+    restore: () => restoreAndStart(cluster, seed),
     settle: async () => undefined,
     async destroy() {
       await cluster.destroy();
       await rm(saved, { force: true });
     },
-  } satisfies Side;
+  } satisfies Side & { readonly cluster: PlainCluster };
 }
 
 async function restoreAndStart(cluster: PlainCluster, file: string): Promise<void> {

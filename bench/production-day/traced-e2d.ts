@@ -38,7 +38,7 @@ export function clientFlags({ ca, certificate, key }: ClientFiles): readonly str
 }
 
 /** `TestNode.run` would give up after a minute. */
-export function runLong(e2d: readonly string[], ...args: readonly string[]): Promise<unknown> {
+export function runLong(e2d: readonly string[], ...args: readonly string[]) {
   const [program = '', ...rest] = [...e2d, ...args];
   return promisify(execFile)(program, rest, {
     cwd: tmpdir(),
@@ -47,15 +47,24 @@ export function runLong(e2d: readonly string[], ...args: readonly string[]): Pro
   });
 }
 
-/** Nodes restore in parallel, so only the steps of the one that finished last count. */
+/** Returns the process that finished last, and those that it followed. Others ran in parallel. */
+function criticalPathOf(steps: readonly z.infer<typeof entrySchema>[]): readonly number[] {
+  const lastPid = steps.at(-1)?.pid;
+  const first = steps.find(({ pid }) => pid === lastPid);
+  if (first === undefined) return [];
+  const startedAtMs = first.atMs - 1_000 * first.value;
+  const later = new Set(steps.filter(({ atMs }) => atMs >= startedAtMs).map(({ pid }) => pid));
+  return [first.pid, ...criticalPathOf(steps.filter(({ pid }) => !later.has(pid)))];
+}
+
 export function tracedSince(sinceMs: number) {
   const entries = readJsonLines(traceFile())
     .map((line) => entrySchema.parse(line))
     .filter(({ atMs }) => atMs >= sinceMs);
-  const lastPid = entries.findLast(({ name }) => name !== 'memory')?.pid;
+  const pids = criticalPathOf(entries.filter(({ name }) => name !== 'memory'));
   const secondsOf = (step: string) =>
     entries
-      .filter(({ name, pid }) => name === step && pid === lastPid)
+      .filter(({ name, pid }) => name === step && pids.includes(pid))
       .reduce((sum, { value }) => sum + value, 0);
   return {
     downloadSeconds: secondsOf('download'),
