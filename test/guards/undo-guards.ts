@@ -82,7 +82,7 @@ export const undoGuards: readonly Guard[] = [
     guard: 'a creation joins a deletion only if both have the same objects',
     prevents: 'A repair is reverted with the deletion.',
     file: 'src/cluster/restore-keys/undo/group-actions.ts',
-    find: 'writes.every(isCreation) && deleted.size === 0',
+    find: 'writes.every(isCreation) && deletion.writes.every(isBack)',
     without: 'writes.some(isCreation)',
     caughtBy: { file: ofUndo, test: 'are not a part of the deletion' },
   },

@@ -1,5 +1,6 @@
 /** The directories in etcd of the resources that need special handling. */
 export const resources = {
+  apiServices: 'apiregistration.k8s.io/apiservices',
   claims: 'persistentvolumeclaims',
   definitions: 'apiextensions.k8s.io/customresourcedefinitions',
   endpoints: 'services/endpoints',

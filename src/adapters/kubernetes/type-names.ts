@@ -66,6 +66,12 @@ export function directoryOfKind(apiVersion: string, kind: string) {
   return { directory, isGuess: builtIn === undefined };
 }
 
+/** Returns kubectl's short name for a directory, or else its plural without the group. */
+export function shortResourceName(directory: string): string {
+  const name = resourceName(directory);
+  return builtIns.find(({ resource }) => resource === name)?.words[2] ?? splitAtDot(name)[0];
+}
+
 export function groupOf(apiVersion: string): string {
   return apiVersion.slice(0, Math.max(0, apiVersion.indexOf('/')));
 }

@@ -163,7 +163,7 @@ export function isRecreated(
       const manager = metadata?.labels?.['endpointslice.kubernetes.io/managed-by'];
       return isEncrypted || undoRules.sliceControllers.some((one) => one === manager);
     }
-    case 'apiregistration.k8s.io/apiservices':
+    case resources.apiServices:
       return metadata?.labels?.['kube-aggregator.kubernetes.io/automanaged'] !== undefined;
     case resources.endpoints: {
       const service = objectAt(`${root}/${resources.services}/${namespace}/${name}`);
@@ -211,6 +211,11 @@ export function releaseOfRecord(object: ObjectKey | null): string | undefined {
 export function containersOf({ resource, namespace }: ObjectKey, root: string): string[] {
   const inNamespace = namespace === null ? [] : [namespaceKey(namespace, root)];
   return inNamespace.concat(definitionKey(resource, root) ?? []);
+}
+
+/** Returns the API group of a definition or an APIService. Both are named `NAME.GROUP`. */
+export function servedGroup({ name }: ObjectKey): string {
+  return name.slice(name.indexOf('.') + 1);
 }
 
 /** Returns the key of a custom resource's definition. A built-in resource has none. */

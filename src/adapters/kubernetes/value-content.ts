@@ -13,6 +13,7 @@ export interface ValueContent {
   /** The `deletionTimestamp`. */
   readonly markedAt?: string | undefined;
   readonly createdAt?: string | undefined;
+  readonly uid?: string | undefined;
   readonly generation?: number | undefined;
   readonly isEncrypted?: boolean;
   readonly hasController?: boolean;
@@ -26,6 +27,7 @@ export interface ValueContent {
 const fieldsSchema = z.record(z.string(), z.unknown()).catch({});
 const metadataSchema = z.object({
   creationTimestamp: z.string().optional().catch(undefined),
+  uid: z.string().optional().catch(undefined),
   generation: z.number().optional().catch(undefined),
   deletionTimestamp: z.string().optional().catch(undefined),
   ownerReferences: z
@@ -65,6 +67,7 @@ export async function contentOf(value: Uint8Array): Promise<ValueContent> {
     digest: digestOf(exact ? exactJson(essenceOf(exact, markedAt)) : essence),
     markedAt,
     createdAt: metadata.creationTimestamp,
+    uid: metadata.uid,
     generation,
     hasController: ownerReferences.some(({ controller }) => controller),
     owners: ownerReferences,

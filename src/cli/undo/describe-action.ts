@@ -1,5 +1,7 @@
 import { resourceName } from '../../adapters/kubernetes/resources.ts';
-import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
+import { namespaceKey, parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
+import { shortResourceName } from '../../adapters/kubernetes/type-names.ts';
+import { isSwept } from '../../adapters/kubernetes/undo-rules.ts';
 import { truncateText } from '../../base/errors/sanitize.ts';
 import { printableKey } from '../../cluster/restore-keys/selector.ts';
 import {
@@ -14,20 +16,25 @@ import { countOf } from '../output/amounts.ts';
 interface Detail {
   /** The length from which a name or a value is shortened. */
   readonly nameLength: number;
-  /** How many namespaces and fields are named. */
+  /** How many namespaces, fields and undone actions are named. */
   readonly named: number;
   /** How many of the effects on several keys name one of them. */
   readonly examples: number;
+  /** Uses the short names of kubectl, such as `pvc`. */
+  readonly isBrief?: true;
 }
 
 const full: Detail = { nameLength: Infinity, named: 3, examples: 3 };
 const details: readonly Detail[] = [
   full,
   { nameLength: 48, named: 2, examples: 1 },
-  { nameLength: 36, named: 1, examples: 1 },
-  { nameLength: 28, named: 1, examples: 0 },
-  { nameLength: 18, named: 1, examples: 0 },
+  { nameLength: 48, named: 2, examples: 1, isBrief: true },
+  { nameLength: 36, named: 1, examples: 1, isBrief: true },
+  { nameLength: 28, named: 1, examples: 0, isBrief: true },
+  { nameLength: 18, named: 1, examples: 0, isBrief: true },
 ];
+/** A shortened field name is hard to recognize, so the usual ones stay whole. */
+const minFieldLength = 36;
 
 export function writerOf({ source }: Action): string | null {
   return source.kind === 'writer' ? source.name : null;
@@ -35,10 +42,11 @@ export function writerOf({ source }: Action): string | null {
 
 /** Describes an action with its fields, and with as much detail as fits. */
 export function actionLine(action: ListedAction, root: string, width: number): string {
+  const { undoes } = action;
   const lines = details.map((detail) => {
     const fields = describeFields(action, detail);
     const text = describeAction(action, root, detail) + (fields && `: ${fields}`);
-    return action.undoes === undefined ? text : `undo of ${action.undoes}: ${text}`;
+    return undoes === undefined ? text : `undo of ${nameSome(undoes, detail)}: ${text}`;
   });
   return lines.find(({ length }) => length <= width) ?? truncateText(lines.at(-1) ?? '', width - 1);
 }
@@ -46,42 +54,51 @@ export function actionLine(action: ListedAction, root: string, width: number): s
 /** Says in one line what an action did, and where. */
 export function describeAction(action: Action, root: string, detail = full): string {
   const { source, contents, writes } = action;
-  const thing = source.kind === 'prefix' ? 'key' : 'object';
+  const typeOf = (resource: string) =>
+    printableKey((detail.isBrief ? shortResourceName : resourceName)(resource));
   const nameOf = (key: string) => {
     const object = parseObjectKey(key, root);
-    const name = printableKey(object ? `${resourceName(object.resource)}/${object.name}` : key);
-    return shorten(name, detail);
+    const name = shorten(printableKey(object?.name ?? key), detail);
+    return object ? `${typeOf(object.resource)}/${name}` : name;
   };
-  const isReplacement = source.kind !== 'prefix' && isReplaced(action);
-  const effects = Object.entries(effectsOf(action)).filter(([, keys]) => keys.length > 0);
-  const parts = effects.map(([effect, [first = '', ...others]], index) => {
-    const verb = isReplacement ? 'replaced' : effect;
-    if (others.length === 0) return `${verb} ${nameOf(first)}`;
-    const example = index < detail.examples ? ` (${nameOf(first)}, ...)` : '';
-    return `${verb} ${countOf(others.length + 1, thing)}${example}`;
+  const countKeys = (keys: readonly string[]) => {
+    const [resource, ...others] = new Set(keys.map((key) => parseObjectKey(key, root)?.resource));
+    if (resource !== undefined && others.length === 0) return `${keys.length} ${typeOf(resource)}`;
+    return countOf(keys.length, source.kind === 'prefix' ? 'key' : 'object');
+  };
+  const parts = verbsOf(action).map(([verb, keys], index) => {
+    const [first = '', second] = keys;
+    if (second === undefined) return `${verb} ${nameOf(first)}`;
+    if (index >= detail.examples) return `${verb} ${countKeys(keys)}`;
+    return `${verb} ${countOf(keys.length, source.kind === 'prefix' ? 'key' : 'object')} (${nameOf(first)}, ...)`;
   });
+  const keys = [...new Set(writes.map(({ key }) => key))];
   if (source.kind === 'prefix') {
-    const isOneKey = writes.every(({ key }) => key === writes[0]?.key);
     const under =
-      source.name && !isOneKey ? ` under ${shorten(printableKey(source.name), detail)}` : '';
+      source.name && keys.length > 1 ? ` under ${shorten(printableKey(source.name), detail)}` : '';
     return parts.join(', ') + under;
   }
+  const [content, other] = contents;
+  const rest = writes.some(isDeletion)
+    ? ` and ${keys.length > 1 ? 'their' : 'its'} ${countOf(contents.size, 'object')}`
+    : `, which deleted ${other === undefined ? nameOf(content ?? '') : countKeys([...contents])}`;
+  return parts.join(', ') + (contents.size > 0 ? rest : '') + describePlace(action, root, detail);
+}
+
+/** Names the namespaces of an action, apart from those that it has deleted. */
+function describePlace({ writes, contents }: Action, root: string, detail: Detail): string {
+  const own = new Set(writes.map(({ key }) => key));
   const namespaces = new Set<string>();
-  const clusterScoped = new Set<string>();
-  for (const key of [...writes.map((write) => write.key), ...contents]) {
+  let clusterScoped = 0;
+  for (const key of new Set([...own, ...contents])) {
     const namespace = parseObjectKey(key, root)?.namespace;
-    if (namespace) namespaces.add(shorten(printableKey(namespace), detail));
-    else clusterScoped.add(key);
+    if (!namespace) clusterScoped += Number(contents.size === 0 || !isSwept(key));
+    else if (own.has(key) || !own.has(namespaceKey(namespace, root)))
+      namespaces.add(shorten(printableKey(namespace), detail));
   }
-  const isMixed = namespaces.size > 0 && clusterScoped.size > 0 && detail.named > 1;
-  return [
-    parts.join(', '),
-    contents.size > 0
-      ? `${writes.some(isDeletion) ? ' with' : ', which deleted'} ${countOf(contents.size, 'object')}`
-      : '',
-    namespaces.size > 0 ? ` in ${nameSome([...namespaces], detail)}` : '',
-    isMixed ? `; ${clusterScoped.size} cluster-scoped` : '',
-  ].join('');
+  if (namespaces.size === 0) return '';
+  const outside = clusterScoped > 0 && detail.named > 1 ? ` (${clusterScoped} cluster-scoped)` : '';
+  return ` in ${nameSome([...namespaces], detail)}${outside}`;
 }
 
 /** Returns a text such as `replicas 3 → 0`. Empty if the fields are unknown. */
@@ -90,16 +107,21 @@ export function describeFields({ fields = [] }: ListedAction, detail = full): st
     const shown = values.map((value) =>
       shorten(value, { nameLength: Math.min(detail.nameLength - 8, 80) }),
     );
-    return `${shorten(name, detail)} ${shown.join(' → ')}`.trimEnd();
+    const nameLength = Math.max(detail.nameLength, minFieldLength);
+    return `${shorten(name, { nameLength })} ${shown.join(' → ')}`.trimEnd();
   });
   return nameSome(texts, detail);
 }
 
-/** Tells whether an action deleted each of its keys, and then created it again. */
-function isReplaced(action: Action): boolean {
-  const deletions = new Set(action.writes.filter(isDeletion).map(({ key }) => key));
-  return (
-    effectsOf(action).deleted.length === 0 && action.writes.every(({ key }) => deletions.has(key))
+/** Returns the keys of an action by what it did to them. An object that is new was `replaced`. */
+function verbsOf(action: Action): (readonly [verb: string, keys: readonly string[]])[] {
+  const { deleted, changed, created } = effectsOf(action);
+  const deletions = action.source.kind === 'prefix' ? [] : action.writes.filter(isDeletion);
+  const wasDeleted = new Set(deletions.map(({ key }) => key));
+  const replaced = changed.filter((key) => wasDeleted.has(key));
+  const edited = changed.filter((key) => !wasDeleted.has(key));
+  return Object.entries({ replaced, deleted, changed: edited, created }).filter(
+    ([, keys]) => keys.length > 0,
   );
 }
 

@@ -64,7 +64,9 @@ function selectedPart(action: ListedAction, { matches }: Selector): ListedAction
 function printList({ actions, end }: ActionList, root: string, invocation: Invocation): void {
   const { terminal, args } = invocation;
   const isFull = isOn('all', invocation);
-  const folded = isFull ? { routines: [], shown: actions, leftOut: [] } : foldActions(actions);
+  const folded = isFull
+    ? { routines: [], shown: actions, leftOut: [] }
+    : foldActions(actions, root);
   const lines = renderList(folded, { root, endMs: end?.timeMs ?? 0, isFull });
   if (actions.length > 0) terminal.out(`${lines.join('\n')}\n`);
   const read = end && `Read up to revision ${end.revision} (${utcSeconds(end.timeMs)}). `;
@@ -121,7 +123,7 @@ function actionAsJson(action: ListedAction, root: string) {
     likelyWriter: writerOf(action),
     summary: describeAction(action, root),
     changedFields: describeFields(action) || null,
-    undoes: action.undoes ?? null,
+    undoes: action.undoes ?? [],
     deleted: [...deleted, ...action.contents].map(keyAsJson),
     changed: changed.map(keyAsJson),
     created: created.map(keyAsJson),

@@ -28,8 +28,10 @@ export function renderList(
   { root, endMs, isFull }: ListOptions,
 ): readonly string[] {
   const entries = [
-    ...routines.flatMap(({ actions, count }) =>
-      actions.slice(-1).map((action) => ({ action, label: `${count} times, last: ` })),
+    ...routines.flatMap(({ actions, count, isExact }) =>
+      actions
+        .slice(-1)
+        .map((action) => ({ action, label: `${count} ${isExact ? 'times' : 'similar'}, last: ` })),
     ),
     ...shown.map((action) => ({ action, label: isLargeDeletion(action) ? '!! ' : '' })),
   ];

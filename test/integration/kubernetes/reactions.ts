@@ -216,7 +216,9 @@ async function listsClaimsWithEdit(operator: Operator, namespace: string): Promi
     namespace,
     ...plane.storeFlags,
   );
-  expect(actions).toMatchObject([{ summary: expect.stringContaining('which deleted 2 objects') }]);
+  expect(actions).toMatchObject([
+    { summary: expect.stringContaining('which deleted 2 persistentvolumeclaims') },
+  ]);
   await undo(0, operator, actions[0]!.id);
   expect(await mounted()).toEqual(before);
 }

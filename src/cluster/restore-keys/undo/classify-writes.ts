@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type {
   StoredEvent,
   StoredRevision,
@@ -15,6 +16,7 @@ import {
   isReaction,
   isReleaseRecord,
   isRoutineKey,
+  servedGroup,
   undoRules,
 } from '../../../adapters/kubernetes/undo-rules.ts';
 import { contentOf, type ValueContent } from '../../../adapters/kubernetes/value-content.ts';
@@ -40,6 +42,12 @@ export interface Write {
   readonly kind: 'create' | 'change' | 'mark' | 'delete';
   /** It creates a key just after a deletion that looked routine. */
   readonly isReplacement?: true;
+  /** The value is encrypted, so it may be that of a restore, or differ only in its status. */
+  readonly isEncrypted?: true;
+  /** It marks an object that has an owner. */
+  readonly isDependent?: true;
+  /** It changes an object that is marked for deletion. */
+  readonly isDuringDeletion?: true;
   /** The size of the value. */
   readonly bytes: number;
 }
@@ -75,6 +83,8 @@ interface Remembered {
   /** Likewise, but only the edits of an object, and not the changes of its status. */
   readonly editsMs?: readonly number[];
   readonly content: ValueContent | undefined;
+  /** It is kept after the object's deletion. */
+  readonly uid?: string | undefined;
   readonly isLeased?: boolean;
   readonly isRoutineDeletion?: boolean;
   /** The edit that last raised its generation. Undefined if that was a routine write. */
@@ -102,6 +112,30 @@ export function isUndated({ fromMs, toMs }: WriteTimeRange): boolean {
   return toMs - fromMs > maxDelayMs;
 }
 
+function isController(writer: string): boolean {
+  return undoRules.controllers.some((name) => name === writer);
+}
+
+/**
+ * Names the client that has edited an object after its mark for deletion. Controllers also remove
+ * finalizers and owners then, but a removal gives no manager a new time.
+ */
+function editorOfMarked(
+  content: ValueContent | undefined,
+  previous: ValueContent | undefined,
+  seen: WriteTimeRange,
+): string | null {
+  const { markedAt, ofContent = null, digest } = content ?? {};
+  if (markedAt === undefined || ofContent === null) return null;
+  const isEdit = previous
+    ? previous.markedAt &&
+      previous.digest !== digest &&
+      !isDeepStrictEqual(previous.ofContent, ofContent)
+    : ofContent.atMs > Date.parse(markedAt);
+  const writer = isEdit ? likelyWriter(ofContent, previous?.ofContent ?? null, seen) : null;
+  return writer === null || isController(writer) ? null : writer;
+}
+
 /** Separates deliberate writes from routine ones, using heuristics. Pass all revisions in order. */
 export class WriteClassifier {
   readonly #root: string;
@@ -113,6 +147,8 @@ export class WriteClassifier {
   /** The revision of each heartbeat's last undated renewal. */
   readonly #renewedAt = new Map<string, number>();
   #pausedAt = 0;
+  /** When a definition of each API group was last deleted. */
+  readonly #undefinedMs = new Map<string, number>();
 
   constructor(root: string) {
     this.#root = root;
@@ -151,14 +187,17 @@ export class WriteClassifier {
         !content?.markedAt &&
         !previous?.isCondemned &&
         this.#isRecent(this.#recall(set)?.specEditMs);
+      const lateEditor =
+        events.length > 1 ? null : editorOfMarked(content, previous?.content, seen);
       let role: Role;
       if (object === null) role = inPrefix;
       // The API server writes one key at a time, so this is a restore, or a deletion with etcdctl.
       else if (events.length > 1)
         role = content ? byRestore : step({ kind: 'deletion', scope: '/transaction' });
       else if (isGivenUp) role = { is: 'consequence', cause: set };
+      else if (lateEditor !== null) role = byWriter(lateEditor);
       else if (!content || content.markedAt) role = this.#ofDeletion(key, object, content, seen);
-      else role = this.#ofPut(object, content, previous?.content, kind === 'create', seen);
+      else role = this.#ofPut(object, content, previous, kind === 'create', seen);
       const isEdit = object && kind === 'change' && !content?.markedAt && role.is === 'step';
       const editsMs = [...(isEdit ? [this.#nowMs] : []), ...(previous?.editsMs ?? [])];
       // A heartbeat would keep its writer's action open, and hide all else that it writes.
@@ -171,13 +210,17 @@ export class WriteClassifier {
         role = step({ ...role.source, scope: key });
       const isReplacement =
         previous?.isRoutineDeletion && this.#nowMs - (previous.timesMs[0] ?? 0) <= lockMs;
+      const isMark = content?.markedAt !== undefined && lateEditor === null;
       classified.push({
         write: {
           key,
           revision,
-          kind: content?.markedAt ? 'mark' : kind,
+          kind: isMark ? 'mark' : kind,
           bytes,
           ...(isReplacement && { isReplacement }),
+          ...(content?.isEncrypted && { isEncrypted: true }),
+          ...(isMark && content.owners?.[0] && { isDependent: true }),
+          ...(lateEditor !== null && { isDuringDeletion: true }),
         },
         role,
         event,
@@ -190,6 +233,7 @@ export class WriteClassifier {
         timesMs,
         editsMs: editsMs.slice(0, routineWrites),
         content,
+        uid: content ? content.uid : previous?.content?.uid,
         isLeased,
         isRoutineDeletion,
         specEditMs:
@@ -251,6 +295,11 @@ export class WriteClassifier {
     content: ValueContent | undefined,
     seen: WriteTimeRange,
   ): Role {
+    // The API server unregisters a group with its last definition.
+    if (object.resource === resources.definitions)
+      this.#undefinedMs.set(servedGroup(object), this.#nowMs);
+    const isOfGroup = object.resource === resources.apiServices;
+    if (isOfGroup && this.#isRecent(this.#undefinedMs.get(servedGroup(object)))) return routine;
     const cause = [key, ...containersOf(object, this.#root)].find(
       (one) => this.#recall(one)?.content?.markedAt,
     );
@@ -266,12 +315,13 @@ export class WriteClassifier {
   #ofPut(
     object: ObjectKey,
     content: ValueContent,
-    previous: ValueContent | undefined,
+    { content: previous, uid }: Partial<Remembered> = {},
     isCreated: boolean,
     seen: WriteTimeRange,
   ): Role {
-    // Only a restore creates an object that is old already.
-    if (isCreated && seen.fromMs - Date.parse(content.createdAt ?? '') > memoryMs) return byRestore;
+    // Only a restore creates an object that is old already, or has the UID of a deleted one.
+    const isOld = seen.fromMs - Date.parse(content.createdAt ?? '') > memoryMs;
+    if (isCreated && (isOld || (uid !== undefined && uid === content.uid))) return byRestore;
     if (isReleaseRecord(object)) return byWriter(undoRules.helm.manager);
     const unknown = step({ kind: 'unknown', scope: scopeOf(object) });
     if (content.isEncrypted) return unknown;
@@ -285,7 +335,7 @@ export class WriteClassifier {
     if (isCreated ? content.hasController : isOfStatus) return routine;
     const writer = likelyWriter(content.ofContent ?? null, previous?.ofContent ?? null, seen);
     if (writer === null) return unknown;
-    return undoRules.controllers.some((name) => name === writer) ? routine : byWriter(writer);
+    return isController(writer) ? routine : byWriter(writer);
   }
 
   #recall(key: string): Remembered | undefined {

@@ -1,4 +1,7 @@
-import { effectsOf, isDeletion } from './group-actions.ts';
+import { parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
+import { holdsData } from '../../../adapters/kubernetes/undo-rules.ts';
+import type { Write } from './classify-writes.ts';
+import { effectsOf, isDeletion, maxPauseMs } from './group-actions.ts';
 import type { ListedAction } from './inspect-actions.ts';
 
 /** An action that repeats. */
@@ -6,6 +9,8 @@ export interface Routine {
   /** In order. */
   readonly actions: readonly ListedAction[];
   readonly count: number;
+  /** False if its actions wrote different keys, with similar names. */
+  readonly isExact: boolean;
 }
 
 /** Every action is in exactly one of these. All are in order. */
@@ -40,7 +45,7 @@ export function isLargeDeletion(action: ListedAction): boolean {
 }
 
 /** Chooses what a list of one screen shows of some actions, which are in order. */
-export function foldActions(actions: readonly ListedAction[]): FoldedActions {
+export function foldActions(actions: readonly ListedAction[], root: string): FoldedActions {
   const created = new Set<string>();
   const all = actions.map((action) => traitsOf(action, created));
   const without = (groups: readonly (readonly Traits[])[]) => {
@@ -55,10 +60,14 @@ export function foldActions(actions: readonly ListedAction[]): FoldedActions {
   const routines = groups
     .sort((a, b) => (b[0]?.harm ?? 0) - (a[0]?.harm ?? 0) || b.length - a.length)
     .slice(0, maxRoutines);
-  const shown = new Set(mostUnusual(without(groups), maxLines - routines.length));
+  const shown = new Set(mostUnusual(without(groups), maxLines - routines.length, root));
   const actionsOf = (some: readonly Traits[]) => some.map(({ action }) => action);
   return {
-    routines: routines.map((group) => ({ actions: actionsOf(group), count: repeatsOf(group) })),
+    routines: routines.map((group) => ({
+      actions: actionsOf(group),
+      count: repeatsOf(group),
+      isExact: new Set(group.map(({ action }) => action.writes[0]?.key)).size === 1,
+    })),
     shown: actionsOf(all.filter((one) => shown.has(one))),
     leftOut: actionsOf(without([...routines, [...shown]])),
   };
@@ -66,7 +75,7 @@ export function foldActions(actions: readonly ListedAction[]): FoldedActions {
 
 /** `created` has the keys that earlier actions created, and gets those of this one. */
 function traitsOf(action: ListedAction, created: Set<string>): Traits {
-  const { source, writes, contents, fields = [], undoes } = action;
+  const { source, writes, contents, fields = [], undoes, startMs, endMs } = action;
   const { deleted, changed, created: added } = effectsOf(action);
   // The deletion of an old key is unlike that of a temporary one, and zero is unlike other numbers.
   const common = [
@@ -93,8 +102,9 @@ function traitsOf(action: ListedAction, created: Set<string>): Traits {
     similar: traitOf(similar),
     place: JSON.stringify([common, namesOf(deleted, directory), namesOf(changed, directory)]),
     sizes: [deleted.length + changed.length + contents.size, changed.length > 0 ? bytes : 0],
-    // The writes of a quick heartbeat are one action.
-    repeats: source.scope === writes[0]?.key ? writes.length : 1,
+    // The writes of a quick heartbeat are one action. A short burst is an edit and its status updates.
+    repeats:
+      source.scope === writes[0]?.key && endMs - startMs > maxPauseMs.unknown ? writes.length : 1,
     harm: deleted.length + contents.size > 0 ? 2 : Number(changed.length > 0),
   };
 }
@@ -127,14 +137,20 @@ function repeating(all: readonly Traits[], trait: keyof typeof minRepeats): (rea
   return [...groupBy(all, trait).values()].flatMap(bySize);
 }
 
-/** Prefers large deletions, then deletions and overwrites in places that have few of them. */
-function mostUnusual(all: readonly Traits[], count: number): readonly Traits[] {
+/**
+ * Prefers large deletions, then those of objects that hold data, and then deletions and overwrites in
+ * places that have few of them.
+ */
+function mostUnusual(all: readonly Traits[], count: number, root: string): readonly Traits[] {
+  const deletesData = (write: Write) =>
+    isDeletion(write) && holdsData(parseObjectKey(write.key, root)?.resource ?? '');
   const places = groupBy(all, 'place');
   const ranked = all.map((one, index) => ({
     one,
     ranks: [
       Number(index >= all.length - newestShown),
       Number(isLargeDeletion(one.action)),
+      Number(one.action.writes.some(deletesData)),
       Math.sign(one.harm),
       -(places.get(one.place)?.length ?? 0),
       one.harm,

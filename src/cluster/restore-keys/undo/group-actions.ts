@@ -97,7 +97,9 @@ export class ActionGrouper {
     if (role.is !== 'step' && role.is !== 'expiry') return;
     const running = (source: Source) => this.#running(source, classified, seen);
     if (role.is === 'expiry' && !running(role.source)) return;
+    const burst = this.#burstOf(write, role.source, atMs);
     const action =
+      burst ??
       (kind === 'delete' ? this.#resumeUninstall(key, atMs) : undefined) ??
       (role.source.kind === 'deletion' ? this.#ifIn(role.source, running(helm)) : undefined) ??
       running(role.source) ??
@@ -105,12 +107,12 @@ export class ActionGrouper {
     const hash = createHash('sha256').update(`${revision} ${kind} ${key}`);
     if (event.kind === 'put') hash.update(event.value);
     action.checksum = (action.checksum + hash.digest().readUIntBE(0, 3)) % checksumRange;
-    // Leases that keep expiring must not keep the action open.
-    if (role.is === 'step') action.endMs = atMs;
+    // Heartbeats, and leases that keep expiring, must not keep the action open.
+    if (role.is === 'step' && burst === undefined) action.endMs = atMs;
     action.isUndated ||= isUndated(seen);
     action.writes.push(write);
-    if (kind === 'mark' || (kind === 'change' && role.source.kind !== 'prefix'))
-      this.#writtenBy.set(key, action);
+    const isEdit = kind === 'change' && role.source.kind !== 'prefix' && !write.isDuringDeletion;
+    if (kind === 'mark' || isEdit) this.#writtenBy.set(key, action);
     if (nameOf(action.source) !== nameOf(helm)) return;
     const namespaces = this.#namespaces.get(action) ?? new Set(['']);
     this.#namespaces.set(action, namespaces.add(this.#namespaceOf(key)));
@@ -132,18 +134,32 @@ export class ActionGrouper {
 
   /**
    * Tells whether an action creates exactly the objects that an earlier one deleted. S39: if either
-   * did more, the creation may be a repair, which an undo of the deletion must keep.
+   * did more, the creation may be a repair, which an undo of the deletion must keep. An encrypted
+   * object may be the old one, restored.
    */
   #replaces({ source, writes, startMs, isUndated }: Action, deletion: Action): boolean {
     if (deletion.source.kind !== 'deletion' || source === restoreSource) return false;
     if (isUndated || deletion.isUndated || startMs - deletion.endMs > replacementMs) return false;
     if ((writes[0]?.revision ?? 0) < (deletion.writes.at(-1)?.revision ?? 0)) return false;
     const deleted = new Set(deletion.writes.map(({ key }) => key));
-    const isCreation = ({ key, kind }: Write) =>
+    const isCreation = ({ key, kind, isEncrypted }: Write) =>
       kind === 'create' &&
+      !isEncrypted &&
       deleted.delete(key) &&
       !holdsData(parseObjectKey(key, this.#root)?.resource ?? '');
-    return writes.every(isCreation) && deleted.size === 0;
+    // Controllers create the dependents again.
+    const isBack = ({ key, isDependent }: Write) => isDependent || !deleted.has(key);
+    return writes.every(isCreation) && deletion.writes.every(isBack);
+  }
+
+  /**
+   * The status updates that follow an edit of an encrypted object look like a heartbeat. Returns the
+   * action of that edit.
+   */
+  #burstOf({ key, isEncrypted }: Write, { scope }: Source, atMs: number): Action | undefined {
+    const action = isEncrypted && scope === key ? this.#writtenBy.get(key) : undefined;
+    if (action === undefined || action.source.scope === key || action.isUndated) return undefined;
+    return atMs - action.endMs <= maxPauseMs.unknown ? action : undefined;
   }
 
   #merge(action: Action, other: Action): void {

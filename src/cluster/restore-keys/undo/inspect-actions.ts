@@ -13,8 +13,8 @@ export interface ListedAction extends Action {
   readonly id: string;
   /** Set if it changed one Kubernetes object. */
   fields?: readonly EditedField[];
-  /** The ID of an earlier action whose keys it put back. */
-  undoes?: string;
+  /** The IDs of the earlier actions whose keys it put back. */
+  undoes?: readonly string[];
 }
 
 /** This many keys are compared to recognize an undo. */
@@ -59,29 +59,40 @@ function editLookups(action: ListedAction, root: string): readonly Lookup[] {
   });
 }
 
-/** etcd records no writer, but an undo writes the values from before another action. */
+/** etcd records no writer, but an undo writes the values from before other actions. */
 function undoLookups(actions: readonly ListedAction[], root: string): readonly Lookup[] {
-  const byKey = new Map<string, ListedAction[]>();
-  for (const action of actions) byKey.set(action.writes[0]?.key ?? '', []);
   const keysOf = ({ writes, contents }: Action) =>
     new Set([...writes.map(({ key }) => key), ...contents]);
+  const candidates = actions.filter(({ writes }) => !writes.some(isDeletion));
+  const byKey = new Map<string, ListedAction[]>();
+  for (const action of candidates) for (const key of keysOf(action)) byKey.set(key, []);
   for (const action of actions) for (const key of keysOf(action)) byKey.get(key)?.push(action);
-  return actions.flatMap((action) => {
-    const ofKey = byKey.get(action.writes[0]?.key ?? '') ?? [];
-    const earlier = ofKey.length > maxActionsOfKey ? undefined : ofKey[ofKey.indexOf(action) - 1];
-    if (earlier === undefined || action.writes.some(isDeletion)) return [];
-    const [keys, reverted] = [[...keysOf(action)], keysOf(earlier)];
-    for (const key of effectsOf(earlier).created) reverted.delete(key);
-    const samples = keys.slice(0, sampleSize);
-    if (!samples.every((key) => reverted.has(key))) return [];
-    let missing = samples.length;
-    return samples.flatMap((key) =>
-      compare(key, [spanOf(earlier).first - 1, spanOf(action).last], async (before, after) => {
-        const digestOf = async (value: Uint8Array) =>
-          (await contentAt(key, { value }, root)).digest;
-        if ((await digestOf(before)) === (await digestOf(after))) missing -= 1;
-        if (missing === 0 && keys.every((one) => reverted.has(one))) action.undoes = earlier.id;
-      }),
+  const digestOf = async (key: string, value: Uint8Array) =>
+    (await contentAt(key, { value }, root)).digest;
+  return candidates.flatMap((action) => {
+    const earlierOf = (key: string) => {
+      const ofKey = byKey.get(key) ?? [];
+      return ofKey.length > maxActionsOfKey ? [] : ofKey.slice(0, ofKey.indexOf(action));
+    };
+    const keys = [...keysOf(action)];
+    if (keys.some((key) => earlierOf(key).length === 0)) return [];
+    // Each earlier action has a sample, whatever the order of the writes.
+    const lasts = new Map(keys.map((key) => [earlierOf(key).at(-1), key]));
+    const samples = new Set([...keys.slice(0, sampleSize), ...lasts.values()]);
+    const undone = new Map<string, readonly ListedAction[]>();
+    return [...samples].flatMap((key) =>
+      earlierOf(key).flatMap((earlier, index, all) =>
+        compare(key, [spanOf(earlier).first - 1, spanOf(action).last], async (before, after) => {
+          if ((await digestOf(key, before)) !== (await digestOf(key, after))) return;
+          if (all.length - index < (undone.get(key)?.length ?? Infinity))
+            undone.set(key, all.slice(index));
+          if (undone.size < samples.size) return;
+          const found = [...new Set([...undone.values()].flat())];
+          action.undoes = found
+            .sort((a, b) => spanOf(a).first - spanOf(b).first)
+            .map(({ id }) => id);
+        }),
+      ),
     );
   });
 }

@@ -19,6 +19,8 @@ const change = (key: string, value: string) => putOf(key, value, { version: 2 })
 const objectOf = (fields: object) =>
   JSON.stringify({ apiVersion: 'v1', kind: 'Any', metadata: {}, ...fields });
 const scaled = (replicas: number) => objectOf({ spec: { replicas } });
+const old = (replicas: number) =>
+  objectOf({ metadata: { creationTimestamp: '2001-01-01T00:00:00Z' }, spec: { replicas } });
 const idsOf = (list: string) => list.match(/^\d+-\d+-\w+/gm) ?? [];
 const actionsOf = (list: string) =>
   list
@@ -59,7 +61,7 @@ test('a busy hour fits a screen, and has what stands out', async () => {
       expect.stringMatching(
         /^23\d times, last: changed configmaps\/status in kube-system: data.time$/,
       ),
-      '180 times, last: deleted /app/sessions/179',
+      '180 similar, last: deleted /app/sessions/179',
       '120 times, last: changed /db/status',
       'changed deployments/web in shop: replicas 3 → 0',
       'deleted configmaps/status in kube-system',
@@ -88,7 +90,7 @@ test('a deletion is not folded with others only because both names have a number
   };
   const { undo } = await backupOf([start(0, 10), {}, changes]);
   const { out } = await undo('--since', '10');
-  expect(out).toMatch(/11 times, last: .* in ci11$/m);
+  expect(out).toMatch(/11 similar, last: .* in ci11$/m);
   expect(out).toMatch(/ in prod4$/m);
 });
 
@@ -152,6 +154,44 @@ test('an action that puts the old values back is marked as an undo', async () =>
   expect(actionsOf(out)).toEqual([
     ...['deleted /a', `undo of ${idsOf(out)[0]}: created /a`],
     ...['deleted /b', 'created /b'],
+  ]);
+});
+
+test('an undo of several actions names them all', async () => {
+  const [a, b] = ['/registry/roles/a/a', '/registry/roles/b/b'];
+  const changes = {
+    ...{ 1: change(a, scaled(2)), 5: del(a), 9: del(b) },
+    ...{ 20: putOf(a, old(1)), 20.1: putOf(b, old(1)) },
+  };
+  const before = { [a]: old(1), [b]: old(1) };
+  const { undo } = await backupOf([start(0, 10), before, changes]);
+  const [last, ...others] = JSON.parse((await undo('--since', '10', '--json')).out).actions;
+  expect(last.undoes).toEqual(others.map(({ id }: { id: string }) => id).toReversed());
+  expect((await undo('--since', '10')).out).toMatch(/ e2d +undo of 11-11-/);
+});
+
+test('a long list keeps the deletion of a namespace, and its lines name whole fields', async () => {
+  const marked = objectOf({ metadata: { deletionTimestamp: new Date(2100, 0).toISOString() } });
+  const volume = '/registry/persistentvolumes/pvc-8d2f6c1e-53b7-4a0c-9e1d-7f3a5b9c2d40';
+  const policy = (persistentVolumeReclaimPolicy: string) =>
+    objectOf({ spec: { persistentVolumeReclaimPolicy } });
+  const changes = {
+    ...{ 1: change('/registry/namespaces/ta', marked), 2: del('/registry/roles/ta/a') },
+    ...{ 6: change('/registry/namespaces/tb', marked), 7: del('/registry/roles/tb/a') },
+    11: change('/registry/apiextensions.k8s.io/customresourcedefinitions/ws.x.io', marked),
+    ...every(0.1, 12, 2, (at) => del(`/registry/x.io/ws/n/${at}`)),
+    ...every(5, 20, 40, (at) => del(`/registry/configmaps/${wordOf(at)}/a`)),
+    300: change(volume, policy('Retain')),
+  };
+  const { undo } = await backupOf([start(0, 10), { [volume]: policy('Delete') }, changes]);
+  const lines = actionsOf((await undo('--since', '10')).out);
+  expect([...lines.slice(0, 3), lines.at(-1)]).toEqual([
+    'deleted namespaces/ta and its 1 object',
+    'deleted namespaces/tb and its 1 object',
+    'deleted customresourcedefinitions.apiextensions.k8s.io/ws.x.io and its 2 objects in n',
+    expect.stringMatching(
+      /^changed pv\/pvc-.*….*2d40: persistentVolumeReclaimPolicy Delete → Retain$/,
+    ),
   ]);
 });
 

@@ -140,6 +140,8 @@ const by = (manager: string, second: number, subresource?: string) => ({
 });
 const mark = (key: string, second: number) =>
   update(key, { metadata: { deletionTimestamp: timeOf(second) } });
+const held = ({ metadata }: { metadata: object }, fields: object) =>
+  update('roles/a/held', { metadata: { ...metadata, ...fields, deletionTimestamp: timeOf(0) } });
 const leased = (key: string) => putOf(key, '', { leaseId: '1' });
 const volume = (phase: string, policy: string, metadata = {}) => ({
   kind: 'PersistentVolume',
@@ -247,6 +249,51 @@ test.each<[string, [second: number, StoredEvent][], string[]]>([
       ...['deletion 1,2', 'deletion 3', 'deletion 4', 'deletion 5'],
       ...['some 6', 'more 7,8', 'claim 9', 'e2d 10'],
     ],
+  ],
+  [
+    'the undo of a young or an encrypted object does not replace it',
+    [
+      [0, create('roles/a/b', { metadata: { uid: 'young' } })],
+      ...['roles/a/b', 'secrets/b/b'].map((key): [number, StoredEvent] => [5, del(key)]),
+      [9, create('roles/a/b', { metadata: { uid: 'young' } })],
+      [9, { ...update('secrets/b/b', encrypted), version: 1 } as StoredEvent],
+    ],
+    ['unknown 1', 'deletion 2', 'deletion 3', 'e2d 4', 'unknown 5'],
+  ],
+  [
+    'an object is replaced although its dependents were deleted with it',
+    [
+      [0, del('statefulsets/a/db')],
+      [0, claim({ deletionTimestamp: timeOf(0), ownerReferences: [{ kind: 'StatefulSet' }] })],
+      [9, create('statefulsets/a/db', by('sync', 9))],
+    ],
+    ['sync 1,2,3'],
+  ],
+  [
+    'an edit of an encrypted object has its status updates, but a heartbeat does not prolong it',
+    [...Array(8).fill(0), 2, 4, 6].map((second) => [second, update('deployments/a/b', encrypted)]),
+    ['unknown 1,2,3,4,5,6,7,8,9', 'unknown 10,11'],
+  ],
+  [
+    'an edit during a deletion is an action, unlike the removal of a finalizer or an owner',
+    [
+      [0, held(by('one', 0), { finalizers: ['a', 'b'], ownerReferences: [{ kind: 'A' }] })],
+      [1, held(by('one', 0), { finalizers: ['a'] })],
+      [9, held(by('two', 9), { finalizers: ['a'], labels: { a: 'b' } })],
+      [99, held(by('three', 99), { finalizers: ['a'], labels: { a: 'c' } })],
+      [199, held(by('three', 99), { labels: { a: 'c' } })],
+    ],
+    ['deletion 1', 'two 3', 'three 4'],
+  ],
+  [
+    'the APIService of a deleted definition is no part of the action',
+    [
+      mark('apiextensions.k8s.io/customresourcedefinitions/ws.x.io', 0),
+      ...['v1.x.io', 'v1.metrics.k8s.io'].map((name) =>
+        del(`apiregistration.k8s.io/apiservices/${name}`),
+      ),
+    ].map(now),
+    ['deletion 1,3'],
   ],
   [
     'binding and reclaiming a volume are no actions, but other deletions of one are',
