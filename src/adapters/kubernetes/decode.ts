@@ -104,3 +104,7 @@ function objectFrom(decode: () => { object: unknown; incomplete: boolean }): Kub
     return { kind: 'other' };
   }
 }
+
+export function isEncrypted(value: Uint8Array): boolean {
+  return Buffer.from(value.subarray(0, 8)).toString('latin1') === 'k8s:enc:';
+}

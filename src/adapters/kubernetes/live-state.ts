@@ -11,21 +11,43 @@ export async function withLiveState(old: Uint8Array, live: Uint8Array): Promise<
   const [oldObject, liveObject] = [await decodeExactly(old), await decodeExactly(live)];
   if (oldObject === undefined || liveObject === undefined) return null;
   const combined = combine(oldObject, liveObject);
-  if (
-    [old, live].every((value) =>
-      Buffer.from(PROTOBUF_PREFIX).equals(value.subarray(0, PROTOBUF_PREFIX.length)),
-    )
-  )
-    return combineProtobuf([old, live], [oldObject, liveObject]);
-  // The API server reads JSON, whichever format it writes.
-  return hasUnknownField(combined) ? null : Buffer.from(exactJson(combined));
+  if ([old, live].every(isProtobuf)) return combineProtobuf([old, live], [oldObject, liveObject]);
+  return asJson(combined);
+}
+
+/** Returns an object that is being deleted, with all that its deletion changed as in an old version. */
+export async function withoutMark(old: Uint8Array, marked: Uint8Array): Promise<Buffer | null> {
+  const [oldObject, object] = [await decodeExactly(old), await decodeExactly(marked)];
+  if (oldObject === undefined || oldObject.apiVersion !== object?.apiVersion) return null;
+  const inMetadata = ['deletionTimestamp', 'deletionGracePeriodSeconds', 'finalizers'];
+  // The specification of a namespace has only its finalizers.
+  const inObject = object.kind === 'Namespace' ? ['spec', 'status'] : ['status'];
+  if (![old, marked].every(isProtobuf)) {
+    const pick = (from: unknown, names: readonly string[]) =>
+      Object.fromEntries(names.map((name) => [name, fieldAt(from, name)]));
+    const metadata = { ...object.metadata, ...pick(oldObject.metadata, inMetadata) };
+    return asJson({ ...object, ...pick(oldObject, inObject), metadata });
+  }
+  const [ofOld, layers] = [layersOf(old), layersOf(marked)];
+  const numbers = inMetadata.map(metadataNumber);
+  const metadata = replaced(layers.metadata, numbers, only(ofOld.metadata, numbers));
+  return encodeLayers(layers, metadata, { of: object, names: inObject, from: ofOld });
+}
+
+function isProtobuf(value: Uint8Array): boolean {
+  return Buffer.from(PROTOBUF_PREFIX).equals(value.subarray(0, PROTOBUF_PREFIX.length));
+}
+
+/** The API server reads JSON, whichever format it writes. */
+function asJson(object: KubernetesObject): Buffer | null {
+  return hasUnknownField(object) ? null : Buffer.from(exactJson(object));
 }
 
 /** Returns what `withLiveState` encodes. */
 export function combine(old: KubernetesObject, live: KubernetesObject): KubernetesObject {
   const managers = [
-    ...managersOf(old).filter((entry) => !isOfStatus(entry)),
-    ...managersOf(live).filter(isOfStatus),
+    ...managedFieldsOf(old).filter((entry) => !isOfStatus(entry)),
+    ...managedFieldsOf(live).filter(isOfStatus),
   ];
   const template = nextTemplateGeneration(old, live);
   const metadata = {
@@ -61,7 +83,7 @@ function nextTemplateGeneration(old: KubernetesObject, live: KubernetesObject): 
   return ofOld && ofLive ? String(ofLive + 1) : undefined;
 }
 
-function managersOf(object: KubernetesObject): readonly unknown[] {
+function managedFieldsOf(object: KubernetesObject): readonly unknown[] {
   return listAt(object, ['metadata', 'managedFields']);
 }
 
@@ -85,16 +107,15 @@ function combineProtobuf(
   [old, live]: readonly [KubernetesObject, KubernetesObject],
 ): Buffer {
   const [ofOld, ofLive] = [layersOf(values[0]), layersOf(values[1])];
-  const inMetadata = (name: string) => numberOf('meta.k8s.io/v1.ObjectMeta', name);
-  const [generation, managers] = [inMetadata('generation'), inMetadata('managedFields')];
-  const copied = liveMetadata(old, live).map(inMetadata);
-  const [oldManagers, liveManagers] = [managersOf(old), managersOf(live)];
+  const [generation, managers] = [metadataNumber('generation'), metadataNumber('managedFields')];
+  const copied = liveMetadata(old, live).map(metadataNumber);
+  const [oldManagers, liveManagers] = [managedFieldsOf(old), managedFieldsOf(live)];
   const next = protobuf.Writer.create()
     .uint32(generation << 3)
     .int64(nextGeneration(live) ?? 0);
   const template = nextTemplateGeneration(old, live);
   const withTemplate = (field: RawField): NewField => {
-    const [name] = field.number === inMetadata('annotations') ? rawFields(field.content) : [];
+    const [name] = field.number === metadataNumber('annotations') ? rawFields(field.content) : [];
     if (!template || !name || !Buffer.from(templateGeneration).equals(name.content)) return field;
     const value = messageField(mapValueField, Buffer.from(template));
     return messageField(field.number, Buffer.concat([name.bytes, value.bytes]));
@@ -109,14 +130,30 @@ function combineProtobuf(
       ...only(ofLive.metadata, [managers]).filter((_, at) => isOfStatus(liveManagers[at])),
     ],
   );
-  const status = numberOf(`${old.apiVersion}.${old.kind}`, 'status');
+  return encodeLayers(ofOld, metadata, { of: old, names: ['status'], from: ofLive });
+}
+
+type Layers = ReturnType<typeof layersOf>;
+
+/** Encodes an object with new metadata, and with some fields from another version. */
+function encodeLayers(
+  layers: Layers,
+  metadata: Uint8Array,
+  copied: { readonly of: KubernetesObject; readonly names: string[]; readonly from: Layers },
+): Buffer {
+  const { of, names, from } = copied;
+  const numbers = names.map((name) => numberOf(`${of.apiVersion}.${of.kind}`, name));
   const object = replaced(
-    ofOld.object,
-    [metadataField, status],
-    [messageField(metadataField, metadata), ...only(ofLive.object, [status])],
+    layers.object,
+    [metadataField, ...numbers],
+    [messageField(metadataField, metadata), ...only(from.object, numbers)],
   );
-  const envelope = replaced(ofOld.envelope, [objectField], [messageField(objectField, object)]);
+  const envelope = replaced(layers.envelope, [objectField], [messageField(objectField, object)]);
   return Buffer.concat([Buffer.from(PROTOBUF_PREFIX), envelope]);
+}
+
+function metadataNumber(name: string): number {
+  return numberOf('meta.k8s.io/v1.ObjectMeta', name);
 }
 
 /** Returns 0, which no field has, if the message lacks that name. */

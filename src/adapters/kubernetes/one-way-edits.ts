@@ -157,8 +157,8 @@ function deletesClaims(live: KubernetesObject, target: KubernetesObject) {
   const [first] = claimsOnlyOf(live, target);
   if (policy !== 'Delete' || first === undefined) return undefined;
   return (
-    `It would scale down with whenScaled: Delete, so Kubernetes would delete claims such as ` +
-    `${first}. If you no longer need their data, scale it with kubectl.`
+    `It would remove pods, and has whenScaled: Delete, so Kubernetes would delete claims such as ` +
+    `${first}. If you no longer need their data, make that change with kubectl.`
   );
 }
 

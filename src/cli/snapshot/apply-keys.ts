@@ -1,8 +1,10 @@
 import { isKubernetesKey } from '../../adapters/kubernetes/undo-rules.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { cancelSweeps, type Reread } from '../../cluster/restore-keys/cancel-sweeps.ts';
+import { isRetained } from '../../cluster/restore-keys/check-volumes.ts';
 import { patchOf } from '../../cluster/restore-keys/existing-objects.ts';
 import {
+  isStillSwept,
   isWritten,
   type KeyGroup,
   type KeyRow,
@@ -111,7 +113,7 @@ export async function applyKeys(task: KeyTask, context: KeyRun): Promise<number>
   else if (!isJson) await report([...preview(), 'Dry run: nothing was changed.\n']);
   const isRefused = ({ verdict }: KeyRow) => verdict.action === 'refuse';
   const refusedBefore = new Set(rows.filter(isRefused).map(({ key }) => key));
-  if (!isDryRun && rows.some(isWritten)) {
+  if (!isDryRun && rows.some((row) => isWritten(row) || isStillSwept(row, options))) {
     groups = await confirmAndWrite({ groups, options, asksAfter }, task, context);
     rows = [groups.flat(), task.missing ?? []].flat();
   }
@@ -131,15 +133,23 @@ export async function applyKeys(task: KeyTask, context: KeyRun): Promise<number>
     );
     const count = rows.filter(isWritten).length;
     const skipped = `skipped ${rows.length - count - refused.length}`;
-    const rest =
-      refused.length > 0 ? `${skipped}, and refused ${refused.length}` : `and ${skipped}`;
+    const patched = refused.filter(needsPatch).length;
+    const parts = [
+      skipped,
+      ...(refused.length > patched ? [`refused ${refused.length - patched}`] : []),
+      ...(patched > 0 ? [`left ${patched} for kubectl to patch`] : []),
+    ];
+    const rest = [...parts.slice(0, -1), `and ${parts.at(-1)}`].join(', ');
     await report([`${task.summary(count)}, ${rest}.\n`]);
     if (epilogue) terminal.err(epilogue);
   }
   if (refused.length === 0) return 0;
   const patches = refused.flatMap((row) => patchOf(row) ?? []);
   if (patches.length > 0)
-    terminal.err('Run these commands. Each fails if its fields have changed again:\n');
+    terminal.err(
+      'Run these commands. A patch fails if its fields have changed again, or if the result is ' +
+        'invalid. In that case, correct the object with "kubectl edit". --diff shows the old values.\n',
+    );
   await print(
     patches.map((command) => `${command}\n`),
     context,
@@ -163,7 +173,11 @@ function patchesLeftError(patched: readonly KeyRow[], task: KeyTask, context: Ke
   const isWithheld = patched.some((row) => row.patch?.command && !patchOf(row));
   const remedy = [
     patched.some(patchOf) ? ['Run the commands above.'] : [],
-    isWithheld ? ['e2d prints a patch only after it has restored what the object needs.'] : [],
+    isWithheld
+      ? [
+          'Some patches are printed only after e2d has restored what their objects need. Run this command without --dry-run.',
+        ]
+      : [],
     isHidden ? [`For the Secrets, run: ${pinnedCommand(task, context, ['--show-secrets'])}`] : [],
   ];
   return new E2dError(
@@ -180,20 +194,25 @@ function incompleteError(rows: readonly KeyRow[], task: KeyTask, context: KeyRun
   if (refused.length === 0) return patchesLeftError(rows, task, context);
   const reasons = new Set(refused.map(({ verdict }) => 'reason' in verdict && verdict.reason));
   const areAll = (reason: RefusalReason) => reasons.size === 1 && reasons.has(reason);
+  const patched = rows.length - refused.length;
+  const more = patched > 0 ? `, and kubectl must patch ${countOf(patched, 'object')}` : '';
   const error = (remedy: string) =>
-    new E2dError(`${countOf(refused.length, 'key')} cannot be restored.`, {
+    new E2dError(`${countOf(refused.length, 'key')} cannot be restored${more}.`, {
       code: 'E2D_KEYS_INCOMPLETE',
       remedy,
     });
-  if (areAll('conflict')) return error('Each refused key was changed again, and is left as it is.');
-  if (hasAmbiguous(refused) || areAll('irreversible'))
+  if (hasAmbiguous(refused) || areAll('irreversible') || areAll('conflict'))
     return error('Follow the advice above for each key.');
   // --force also overrides other conflicts, so it is suggested only if no other was found.
   if (!areAll('encryption-key-unknown')) {
     // For an undo, the second deletion is a later change.
     const flags = task.name === 'undo' && reasons.has('deleted-again') ? ['--overwrite'] : [];
     // S28: no command of e2d brings back the data of a volume.
-    const advice = reasons.has('claim-missing')
+    const mayBeDestroyed = refused.some(
+      ({ verdict, live }) =>
+        verdict.action === 'refuse' && verdict.reason === 'claim-missing' && !isRetained(live),
+    );
+    const advice = mayBeDestroyed
       ? 'If the data of a volume was destroyed, create a new claim with kubectl, and fill it from ' +
         'your storage backup. If there are other problems above, resolve them'
       : 'Resolve the problems above';
@@ -203,6 +222,11 @@ function incompleteError(rows: readonly KeyRow[], task: KeyTask, context: KeyRun
         'The writes that clients made after the preview were kept. Another run with --overwrite ' +
         'would discard them.';
       return error(areAll('changed') ? kept : `${kept} ${advice}, and select only the other keys.`);
+    }
+    // S37: --overwrite applies to every selected key.
+    if (flags.length > 0 && (reasons.has('conflict') || patched > 0)) {
+      const selection = 'select only the keys that were deleted again, and pass --overwrite';
+      return error(`${advice}. Then ${selection}.`);
     }
     return error(`${advice}, then run: ${pinnedCommand(task, context, flags)}`);
   }
@@ -237,8 +261,11 @@ async function confirmAndWrite(
     hasAmbiguous(groups.flat()) ? null : pinnedCommand(task, context, flags);
   if (asksAfter !== null) {
     const command = commandWith(['--yes']);
-    const count = countOf(groups.flat().filter(isWritten).length, 'key');
-    const sentence = `Change ${count} in the running cluster?`;
+    const count = groups.flat().filter(isWritten).length;
+    const sentence =
+      count > 0
+        ? `Change ${countOf(count, 'key')} in the running cluster?`
+        : 'Wait for Kubernetes, and restore what it still deletes?';
     await confirm({ sentence, word: task.name, command, terminal: invocation.terminal, signal });
     await progress.during('Comparing again', async () => {
       await refuseCreatedSince(asksAfter, groups.flat(), context);

@@ -25,7 +25,8 @@ const skipTexts: Readonly<Record<SkipReason, string>> = {
     'created by this action under a prefix of Kubernetes, where e2d deletes nothing',
   reserved: 'e2d never restores its own keys',
   terminating: 'already marked for deletion at the restore point',
-  exists: 'the cluster has a different value (to replace it, pass --overwrite)',
+  exists:
+    'the cluster has a different value (--overwrite replaces the values of all selected keys)',
   held: 'a client holds the key with a live lease, so it may be a lock',
   'lease-expired': 'the lease has expired (to restore without a lease, pass --include-expired)',
 };
@@ -41,7 +42,9 @@ export function renderPreview(
     const keys = rows.filter(
       ({ verdict }) => verdict.action === 'skip' && verdict.reason === reason,
     );
-    return section('will skip', `: ${text}`, keys, listsAll);
+    const hasObjects = reason === 'unchanged' && keys.some(({ live }) => live?.object);
+    const note = hasObjects ? ', apart from any status and UID, which stay' : '';
+    return section('will skip', `: ${text}${note}`, keys, listsAll);
   });
   const warned = groupByMessage(rows, ({ verdict, warnings }) =>
     verdict.action === 'refuse' && !needsPatch({ verdict }) ? [] : warnings,
@@ -74,7 +77,7 @@ export function renderRefusals(rows: readonly KeyRow[], label: string): string {
 
 /** A message speaks of one key. */
 function aboutEach(message: string, rows: readonly KeyRow[]): string {
-  return rows.length === 1 ? `. ${message}` : `. For each one: ${message}`;
+  return rows.length === 1 ? ` below. ${message}` : ` below. About each: ${message}`;
 }
 
 /** Returns the deletions before and after the one that the restore undoes. */

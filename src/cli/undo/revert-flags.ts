@@ -7,7 +7,7 @@ export const revertFlags = {
   diff: option(toggle, { help: 'show how each value will change' }),
   'show-secrets': option(toggle, { help: 'show the data of Secrets in --diff and in patches' }),
   patches: option(toggle, {
-    help: 'print only the kubectl patches that are left to run on standard output',
+    help: 'run the undo, and print only its kubectl patches on standard output',
   }),
   overwrite: option(toggle, {
     help: 'also revert keys that were changed again since, and discard those changes',

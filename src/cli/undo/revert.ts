@@ -1,8 +1,9 @@
 import { maxOperations } from '../../adapters/etcd/client/raw-keys.ts';
+import { exactJson } from '../../adapters/kubernetes/exact-json.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { valueToWrite } from '../../cluster/restore-keys/existing-objects.ts';
 import { inBatches } from '../../cluster/restore-keys/in-batches.ts';
-import { isWritten, type PlannedKey } from '../../cluster/restore-keys/key-plan.ts';
+import { isWritten, needsPatch, type PlannedKey } from '../../cluster/restore-keys/key-plan.ts';
 import { printableKey, type Selector } from '../../cluster/restore-keys/selector.ts';
 import type { Write } from '../../cluster/restore-keys/undo/classify-writes.ts';
 import {
@@ -83,7 +84,9 @@ export async function revert(
       showsSecrets: isOn('show-secrets', invocation),
     },
     printsOnlyPatches: isOn('patches', invocation),
-    heading: (actions.length > 0 ? headings : names).map((text) => line('undo', text)).join(''),
+    heading: (actions.length > 0 ? headings : [`${name}, which has the selected writes`])
+      .map((text) => line('undo', text))
+      .join(''),
     fields: { id: name, firstRevision: first, lastRevision: last, routineWrites: routine.json },
     pinned: { args: [...names, ...invocation.args], flags: [] },
     async review(keys) {
@@ -128,25 +131,40 @@ function describeRoutine(
   };
 }
 
-/** Shows what will be written, and for a conflict what `--overwrite` would write. */
+/** Shows what will be written or patched, and for a conflict what `--overwrite` would write. */
 async function renderDiffs(planned: readonly PlannedKey[], { keys, invocation }: KeyRun) {
   const { renderYamlDiff } = await import('../snapshot/render-yaml.ts');
   const options = { showsSecrets: isOn('show-secrets', invocation) };
   const shown = planned.filter(
-    (one) => isWritten(one) || ('reason' in one.verdict && one.verdict.reason === 'conflict'),
+    (one) =>
+      isWritten(one) ||
+      needsPatch(one) ||
+      ('reason' in one.verdict && one.verdict.reason === 'conflict'),
   );
   const diffs: string[] = [];
+  const add = (heading: string, lines: readonly string[]) =>
+    diffs.push(`${[heading, ...lines].join('\n    ')}\n`);
   for (const batch of inBatches(shown, maxOperations)) {
     const live = await keys.read(batch.map(({ key }) => key));
     for (const one of batch) {
-      const { key, stored, verdict } = one;
+      const { key, stored, verdict, patch } = one;
+      if (patch !== undefined) {
+        const [before, after] = [patch.before, patch.after].map((object) =>
+          Buffer.from(exactJson(object)),
+        );
+        add(
+          `${printableKey(key)}  (needs a patch)`,
+          await renderYamlDiff({ before, after }, options),
+        );
+        continue;
+      }
       const after =
         verdict.action === 'delete'
           ? undefined
           : ((await valueToWrite(one, live.get(key))) ?? stored.value);
       const lines = await renderYamlDiff({ before: live.get(key)?.value, after }, options);
       const note = verdict.action === 'refuse' ? '  (conflict, not written)' : '';
-      diffs.push(`${[printableKey(key) + note, ...lines].join('\n    ')}\n`);
+      add(printableKey(key) + note, lines);
     }
   }
   return diffs;

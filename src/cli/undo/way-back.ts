@@ -1,5 +1,9 @@
 import { shellQuote } from '../../../machines/shell-quote.ts';
-import type { PlannedKey } from '../../cluster/restore-keys/key-plan.ts';
+import {
+  cancelsDeletion,
+  isWritten,
+  type PlannedKey,
+} from '../../cluster/restore-keys/key-plan.ts';
 import { mayBelongToKubernetes } from '../../cluster/restore-keys/key-verdict.ts';
 import { printableKey, type Selector } from '../../cluster/restore-keys/selector.ts';
 import { commonPrefix } from '../../cluster/restore-keys/undo/classify-writes.ts';
@@ -19,17 +23,20 @@ const droppedFlags = [
 
 /**
  * Gives the command that reverts an undo, because the list may fold its writes away as routine.
- * There is none if the undo only created Kubernetes objects, which no undo deletes (S39).
+ * There is none if the undo only brought Kubernetes objects back, which no undo deletes (S39).
  */
 export function describeWayBack(
   planned: readonly PlannedKey[],
   { root, isNamed }: Selector,
   invocation: Invocation,
 ): string {
-  const written = planned.filter(({ writtenAt }) => writtenAt !== undefined);
+  const written = planned.filter((one) => isWritten(one) && one.writtenAt !== undefined);
   const isNewObject = ({ key, stored, verdict }: PlannedKey) =>
     verdict.action === 'create' && mayBelongToKubernetes(key, stored, root);
-  if (written.every(isNewObject)) return '';
+  if (written.every((one) => isNewObject(one) || cancelsDeletion(one))) return '';
+  const oneWay = written.find((one) => one.isOneWay || cancelsDeletion(one));
+  if (oneWay !== undefined)
+    return `e2d cannot revert this undo for ${printableKey(oneWay.key)}. Use kubectl for that.\n`;
   const revisions = [...new Set(written.map(({ writtenAt }) => Number(writtenAt)))];
   revisions.sort((a, b) => a - b);
   const [first, last] = [revisions[0], revisions.at(-1)];

@@ -16,6 +16,22 @@ export function overwriteAdvice({ key }: PlannedKey): string {
   return `repeat this command with "--key ${shellQuote(printableKey(key))} --overwrite", and select nothing else`;
 }
 
+/** The same advice without the key, so that the preview lists many keys under one message. */
+export const overwriteOnlyIt = 'select only this key with --key, and pass --overwrite';
+
+/** An object with a finalizer is written once more when its deletion begins. */
+export function previousVersionCommand({ key, stored }: PlannedKey): string {
+  const flags = ['--key', printableKey(key), '--at', stored.modRevision - 1, '--overwrite'];
+  return quotedCommand('snapshot', 'restore-keys', ...flags);
+}
+
+export function markedWarning(planned: PlannedKey): string {
+  return (
+    'It is encrypted, and its last write may have marked it for deletion. If kubectl shows a ' +
+    `deletionTimestamp afterwards, restore its previous version with ${previousVersionCommand(planned)}.`
+  );
+}
+
 /** A volume names its claim by UID, and a copy of that claim would get a new one. */
 export function rebindAdvice({ live }: PlannedKey, volume: string): string {
   const makeRoom = live

@@ -15,6 +15,7 @@ import { latin1Of } from '../backup/key-history/key-selection.ts';
 import {
   cancelsDeletion,
   changedSincePreview,
+  isStillSwept,
   isWritten,
   type KeyGroup,
   lostFinalizer,
@@ -48,8 +49,8 @@ const stillSwept: Verdict = {
   action: 'refuse',
   reason: 'terminating',
   message:
-    'Its deletion is cancelled, but objects in it are still being deleted. When that has ended, ' +
-    'look for those deletions in the list of "e2d undo".',
+    'Its deletion is cancelled, but objects in it are still being deleted. To get those back, ' +
+    'undo its deletion again.',
 };
 
 /**
@@ -77,16 +78,7 @@ export async function cancelSweeps(
           isSwept(key) &&
           options.outcomes?.get(key)?.isMarked,
       );
-    // An earlier run has cancelled these deletions, and was interrupted.
-    const resumed = groups
-      .flat()
-      .filter(
-        ({ key, live }) =>
-          attempts === 0 &&
-          live !== undefined &&
-          !isMarkedForDeletion(live) &&
-          options.outcomes?.get(key)?.isSweeping,
-      );
+    const resumed = groups.flat().filter((one) => attempts === 0 && isStillSwept(one, options));
     if (swept.length + finished.length + resumed.length === 0) break;
     await writeKeys(swept, context.keys);
     cancelled = cancelled.concat(swept.filter(isWritten), resumed);
@@ -107,7 +99,12 @@ export async function cancelSweeps(
     );
     const fresh = { ...options, ...(source.outcomes && { outcomes: source.outcomes }) };
     groups = await planKeys(new Map(values), context.keys, fresh, context.signal);
-    for (const planned of groups.flat()) keepToPreview(planned, shown.get(planned.key), ofSweep);
+    for (const planned of groups.flat()) {
+      const outcome = fresh.outcomes?.get(planned.key);
+      const hidesMark = planned.live?.encryptionKey && outcome?.isMarked && !outcome.laterChange;
+      const isDeleted = planned.live === undefined || cancelsDeletion(planned) || hidesMark;
+      if (!isDeleted || !ofSweep.has(planned.key)) keepToPreview(planned, shown.get(planned.key));
+    }
   }
   return cancelled.length === 0 ? groups : [cancelled, ...groups];
 }
@@ -132,14 +129,8 @@ function withWhatFollows(
 }
 
 /** S39: the operator has confirmed the preview. Only the cancelled deletion may add to it. */
-function keepToPreview(
-  planned: PlannedKey,
-  shown: PlannedKey | undefined,
-  ofSweep: ReadonlySet<string>,
-): void {
+function keepToPreview(planned: PlannedKey, shown: PlannedKey | undefined): void {
   if (!isWritten(planned)) return;
-  const isDeleted = planned.live === undefined || cancelsDeletion(planned);
-  if (isDeleted && ofSweep.has(planned.key)) return;
   const isAsShown =
     planned.liveDigest === undefined
       ? planned.live?.modRevision === shown?.live?.modRevision

@@ -1,5 +1,5 @@
 import type { RawKeys } from '../../adapters/etcd/client/raw-keys.ts';
-import { decodeExactly } from '../../adapters/kubernetes/decode.ts';
+import { decodeExactly, isEncrypted } from '../../adapters/kubernetes/decode.ts';
 import {
   describeFinalizers,
   type InspectedValue,
@@ -32,6 +32,8 @@ import {
   refuseUnlessForced,
   valueAfter,
 } from './key-plan.ts';
+import { liveSummaries, readOnce } from './read-once.ts';
+import { printableKey } from './selector.ts';
 
 interface Check extends RestoreOptions {
   /** The planned keys under `root`. No check looks up any other key. */
@@ -40,8 +42,8 @@ interface Check extends RestoreOptions {
   readonly root: string;
   /** Reads a key from the running cluster, once. */
   liveValue(key: string): Promise<InspectedValue | undefined>;
-  /** The versions of each definition after the restore, by its key. Null if it is encrypted. */
-  readonly versions: Map<string, readonly unknown[] | null>;
+  /** The versions of a definition after the restore. Null if it is encrypted. */
+  versions(key: string): Promise<readonly unknown[] | null>;
 }
 
 type PlannedObject = ObjectKey & { readonly planned: PlannedKey };
@@ -56,20 +58,14 @@ export async function checkConflicts(
   options: RestoreOptions,
 ): Promise<void> {
   const { root } = options.selector;
-  const liveCache = new Map<string, InspectedValue | undefined>();
-  const liveValue = async (key: string) => {
-    if (liveCache.has(key)) return liveCache.get(key);
-    const live = (await cluster.read([key])).get(key);
-    liveCache.set(key, live && (await inspectValue(live.value)));
-    return liveCache.get(key);
-  };
   const planned = new Map<string, PlannedKey>();
   for (const plannedKey of keys)
     if (plannedKey.key.startsWith(`${root}/`)) planned.set(plannedKey.key, plannedKey);
   const written = keys.filter(
     (plannedKey) => isKubernetesValue(plannedKey.stored) && isWritten(plannedKey),
   );
-  const check = { ...options, planned, cluster, root, liveValue, versions: new Map() };
+  const versions = readOnce((key) => versionsAfterRestore(key, { planned, cluster }));
+  const check = { ...options, planned, cluster, root, liveValue: liveSummaries(cluster), versions };
   const objects = () =>
     written.filter(isWritten).flatMap((plannedKey) => {
       const parsed = parseObjectKey(plannedKey.key, root);
@@ -138,10 +134,6 @@ async function checkEncryptionKeys(keys: readonly PlannedKey[], check: Check): P
   }
 }
 
-function isEncrypted(value: Buffer): boolean {
-  return value.toString('latin1', 0, 8) === 'k8s:enc:';
-}
-
 /** S39: without the provider `identity`, the API server cannot read an unencrypted value either. */
 async function checkUnencrypted(objects: readonly PlannedObject[], check: Check): Promise<void> {
   const liveStates = new Map<string, LiveEncryption>();
@@ -176,7 +168,7 @@ async function encryptionUnder(prefix: string, { cluster }: Check): Promise<Live
 
 const accountWarning =
   'Kubernetes creates a new default account as soon as the deletion is cancelled. If the old one ' +
-  'had settings, such as imagePullSecrets, restore this key afterwards with --overwrite.';
+  'had settings, such as imagePullSecrets, restore only this key afterwards, with --overwrite.';
 
 async function checkNamespace(object: PlannedObject, check: Check): Promise<void> {
   const { resource, name, planned } = object;
@@ -200,7 +192,7 @@ async function checkNamespace(object: PlannedObject, check: Check): Promise<void
   } else if (isMarkedForDeletion(live)) {
     const message =
       `Kubernetes is still deleting the namespace ${namespace}.${describeFinalizers(live)} To ` +
-      'cancel that now, run "e2d undo", or restore the namespace too, with --overwrite.';
+      `cancel that now, run "e2d undo", or first restore only ${printableKey(key)} with --overwrite.`;
     refuseUnlessForced(planned, { reason: 'namespace-terminating', message }, check);
   } else if ((await valueAfterRestore(key, check)) === undefined) {
     const message = `The namespace ${namespace} does not exist. Create or restore it first.`;
@@ -226,7 +218,8 @@ async function checkServices(services: readonly PlannedObject[], check: Check): 
       const uses = conflicts.map(
         (address) => `Service ${usedBy.get(address)} now uses its ${address}.`,
       );
-      const message = `${uses.join(' ')} Change that Service, or create this one with kubectl.`;
+      const verb = planned.live === undefined ? 'create' : 'correct';
+      const message = `${uses.join(' ')} Change that Service, or ${verb} this one with kubectl.`;
       refuseUnlessForced(planned, { reason: 'address-in-use', message }, check);
     } else if (object === undefined) {
       addWarning(planned, 'e2d cannot read it, so its cluster IP and node ports were not checked.');
@@ -307,7 +300,7 @@ async function checkDefinition({ resource, planned }: PlannedObject, check: Chec
     addWarning(planned, `Kubernetes serves it only after you install the ${name}.`);
   // S39: one object in a version that its definition lacks makes every list of its kind fail.
   const version = planned.stored.object?.apiVersion.split('/').at(-1);
-  const versions = await versionsAfterRestore(key, check);
+  const versions = await check.versions(key);
   if (version === undefined || versions === null || versions.includes(version)) return;
   const message =
     `It is stored in version ${version}, which the ${name} lacks, so its kind could no longer be ` +
@@ -315,13 +308,13 @@ async function checkDefinition({ resource, planned }: PlannedObject, check: Chec
   refuseUnlessForced(planned, { reason: 'version-missing', message }, check);
 }
 
-async function versionsAfterRestore(key: string, { planned, cluster, versions }: Check) {
-  if (!versions.has(key)) {
-    const ofPlan = planned.get(key);
-    const isRestored = ofPlan !== undefined && isWritten(ofPlan) && ofPlan.patch === undefined;
-    const source = isRestored ? ofPlan.stored : (await cluster.read([key])).get(key);
-    const definition = source && (await decodeExactly(source.value));
-    versions.set(key, definition ? versionsOf(definition) : null);
-  }
-  return versions.get(key) ?? null;
+async function versionsAfterRestore(
+  key: string,
+  { planned, cluster }: Pick<Check, 'planned' | 'cluster'>,
+) {
+  const ofPlan = planned.get(key);
+  const isRestored = ofPlan !== undefined && isWritten(ofPlan) && ofPlan.patch === undefined;
+  const source = isRestored ? ofPlan.stored : (await cluster.read([key])).get(key);
+  const definition = source && (await decodeExactly(source.value));
+  return definition ? versionsOf(definition) : null;
 }

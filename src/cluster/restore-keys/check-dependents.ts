@@ -14,6 +14,7 @@ import {
   addNeed,
   addWarning,
   cancelsDeletion,
+  isRecreatedUnseen,
   isWritten,
   type PlannedKey,
   type RefusalReason,
@@ -48,7 +49,10 @@ export async function checkDependents(
   };
   for (const planned of objects.values()) {
     if (!isWritten(planned)) continue;
-    if (isEncryptedEdit(planned, root)) refuse(planned, encryptedSetProblem);
+    if (isEncryptedEdit(planned, root)) {
+      planned.isOneWay = true;
+      refuse(planned, encryptedSetProblem);
+    }
     const lost = await lostClaims(planned, { objects, claimKeys, cluster, root });
     if (lost.length > 0) {
       const claims =
@@ -144,17 +148,23 @@ async function formerClaims(set: PlannedKey, planned: readonly string[]) {
   );
 }
 
+const unseenPods = 'every pod that mounts it';
+
 /** A running pod keeps the volume that it has mounted, also after its claim was exchanged. */
 async function namePods(claim: PlannedKey, cluster: Cluster, root: string): Promise<void> {
   const { resource, namespace, name } = parseObjectKey(claim.key, root) ?? {};
   const uid = claim.live?.object?.metadata.uid;
-  if (resource !== resources.claims || !uid || uid === claim.stored.object?.metadata.uid) return;
+  const isExchanged =
+    isRecreatedUnseen(claim) || (uid && uid !== claim.stored.object?.metadata.uid);
+  if (resource !== resources.claims || !isExchanged) return;
+  claim.isOneWay = true;
   const pods: unknown[] = [];
   for await (const [, { value }] of cluster.scan(`${root}/${resources.pods}/${namespace}/`)) {
     const pod = await decodeExactly(value);
     const volumes = listAt(pod, ['spec', 'volumes']);
     if (volumes.some((one) => fieldAt(one, 'persistentVolumeClaim', 'claimName') === name))
       pods.push(pod?.metadata['name']);
+    else if (pod === undefined && !pods.includes(unseenPods)) pods.push(unseenPods);
   }
   if (pods.length === 0) return;
   addWarning(

@@ -1,18 +1,19 @@
 import type { RawKeys } from '../../adapters/etcd/client/raw-keys.ts';
 import {
   type InspectedValue,
-  inspectValue,
   isMarkedForDeletion,
 } from '../../adapters/kubernetes/object-summary.ts';
 import { resources } from '../../adapters/kubernetes/resources.ts';
 import {
   addNeed,
+  isRecreatedUnseen,
   isWritten,
   type PlannedKey,
   type RestoreOptions,
   refuseUnlessForced,
   valueAfter,
 } from './key-plan.ts';
+import { liveSummaries, type Read } from './read-once.ts';
 import { printableKey } from './selector.ts';
 
 /**
@@ -27,9 +28,10 @@ export async function checkVolumes(
   const { root } = options.selector;
   const under = (resource: string) =>
     keys.filter(({ key }) => key.startsWith(`${root}/${resource}/`));
+  const readLive = liveSummaries(cluster);
   const claims = new Map(under(resources.claims).map((claim) => [claim.key, claim]));
   for (const claim of [...claims.values()].filter(isWritten))
-    await keepNewVolume(claim, cluster, options);
+    await keepNewVolume(claim, readLive, options);
   for (const volume of under(resources.volumes).filter(isWritten)) {
     const refuse = (message: string) =>
       refuseUnlessForced(volume, { reason: 'claim-missing', message }, options);
@@ -39,7 +41,7 @@ export async function checkVolumes(
     if (!claimRef?.uid || policy === 'Retain') continue;
     const key = `${root}/${resources.claims}/${claimRef.namespace}/${claimRef.name}`;
     const claim = claims.get(key);
-    if (!keepsBound(claim ? valueAfter(claim) : await readLive(key, cluster), claimRef.uid)) {
+    if (!keepsBound(claim ? valueAfter(claim) : await readLive(key), claimRef.uid)) {
       refuse(
         `Its reclaim policy is ${policy}, and its claim is gone, so Kubernetes would destroy its ` +
           `data. Restore it together with ${printableKey(key)}.`,
@@ -60,13 +62,15 @@ export async function checkVolumes(
 /** A claim that was created again has a new volume, which the old claim would release. */
 async function keepNewVolume(
   claim: PlannedKey,
-  cluster: Pick<RawKeys, 'read'>,
+  readLive: Read<InspectedValue | undefined>,
   options: RestoreOptions,
 ): Promise<void> {
+  if (claim.live?.encryptionKey !== undefined && isRecreatedUnseen(claim))
+    refuseUnlessForced(claim, { reason: 'volume-in-use', message: unseenVolumeMessage }, options);
   const live = claim.live?.object;
   const name = live?.spec?.volumeName;
   if (!name || live.metadata.uid === claim.stored.object?.metadata.uid) return;
-  const volume = await readLive(`${options.selector.root}/${resources.volumes}/${name}`, cluster);
+  const volume = await readLive(`${options.selector.root}/${resources.volumes}/${name}`);
   if (volume === undefined || volume.object?.spec?.persistentVolumeReclaimPolicy === 'Retain')
     return;
   const message =
@@ -78,6 +82,9 @@ async function keepNewVolume(
 const encryptedMessage =
   'It is encrypted, so e2d cannot see its claim or its reclaim policy. Without the claim, ' +
   'Kubernetes may destroy its data. Restore the claim first, and then pass --force.';
+const unseenVolumeMessage =
+  'It was created again, and is encrypted, so e2d cannot see its new volume. Kubernetes destroys ' +
+  "that volume's data, unless its reclaim policy is Retain. Check that, and pass --force for only this key.";
 const lostMessage =
   'Its volume cannot be restored, so the claim would become Lost. Pods that mount it stay Pending ' +
   'until you create a new claim. A StatefulSet creates one itself, and starts with an empty volume.';
@@ -92,11 +99,6 @@ const releasedMessage =
 export function isRetained(volume: InspectedValue | undefined): boolean {
   const policy = volume?.object?.spec?.persistentVolumeReclaimPolicy;
   return policy === 'Retain' && !isMarkedForDeletion(volume);
-}
-
-async function readLive(key: string, cluster: Pick<RawKeys, 'read'>) {
-  const live = (await cluster.read([key])).get(key);
-  return live && inspectValue(live.value);
 }
 
 function keepsBound(claim: InspectedValue | undefined, uid: string): boolean {

@@ -2,25 +2,15 @@ import type { RawKeys } from '../../adapters/etcd/client/raw-keys.ts';
 import type { KubernetesObject } from '../../adapters/kubernetes/decode.ts';
 import { decodeAsServed } from '../../adapters/kubernetes/served-version.ts';
 import { definitionKey } from '../../adapters/kubernetes/undo-rules.ts';
+import { type Read, readOnce } from './read-once.ts';
 
-/** Reads each CustomResourceDefinition of the running cluster once. */
-export class Definitions {
-  readonly #cluster: Pick<RawKeys, 'read'>;
-  readonly #root: string;
-  readonly #known = new Map<string, KubernetesObject | undefined>();
+/** Returns the live definition of a resource. Undefined if it is built in, missing or encrypted. */
+export type Definitions = Read<KubernetesObject | undefined>;
 
-  constructor(cluster: Pick<RawKeys, 'read'>, root: string) {
-    this.#cluster = cluster;
-    this.#root = root;
-  }
-
-  /** Undefined for a built-in resource, and if the definition is missing or encrypted. */
-  async of(resource: string): Promise<KubernetesObject | undefined> {
-    const key = definitionKey(resource, this.#root);
-    if (key !== undefined && !this.#known.has(resource)) {
-      const live = (await this.#cluster.read([key])).get(key);
-      this.#known.set(resource, live && (await decodeAsServed(live.value)));
-    }
-    return this.#known.get(resource);
-  }
+export function liveDefinitions(cluster: Pick<RawKeys, 'read'>, root: string): Definitions {
+  return readOnce(async (resource) => {
+    const key = definitionKey(resource, root);
+    const live = key === undefined ? undefined : (await cluster.read([key])).get(key);
+    return live && decodeAsServed(live.value);
+  });
 }

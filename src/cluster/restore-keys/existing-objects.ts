@@ -31,7 +31,7 @@ import { decodeAsServed } from '../../adapters/kubernetes/served-version.ts';
 import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
 import { isBoundByUid, isReplaceable, undoRules } from '../../adapters/kubernetes/undo-rules.ts';
 import { contentOf, essenceOf } from '../../adapters/kubernetes/value-content.ts';
-import { overwriteAdvice, readAdvice } from './advice.ts';
+import { overwriteAdvice, overwriteOnlyIt, readAdvice } from './advice.ts';
 import type { Definitions } from './definitions.ts';
 import {
   addWarning,
@@ -74,7 +74,7 @@ export async function planExistingObject(
   const [old, object] = [await decodeAsServed(stored.value), await decodeAsServed(liveValue)];
   if (resource === undefined || old === undefined || object === undefined) return;
   const isReplaced = stored.object.metadata.uid !== live.object.metadata.uid;
-  const definition = await definitions.of(resource);
+  const definition = await definitions(resource);
   const existing = { planned, old, object, liveValue, resource, definition, isReplaced };
   const outcome = options.outcomes?.get(key);
   if (isReplaced && !isExplicit(key) && isReplaceable(resource, stored.object)) {
@@ -156,7 +156,12 @@ async function planWrite(existing: Existing, options: RestoreOptions): Promise<v
     return;
   }
   planned.liveDigest = (await contentOf(liveValue)).digest;
-  expectResult(existing, combine(old, object), options);
+  const result = combine(old, object);
+  expectResult(existing, result, options);
+  const reversed = { ...existing, object: result };
+  planned.isOneWay =
+    harmOf(reversed, object) !== undefined ||
+    changesTo(object, reversed).some((one) => isImmutable(reversed, one));
   // The addresses of a Service have their own check.
   const fixed = changes.filter(
     (one) =>
@@ -174,7 +179,7 @@ async function planPatch(existing: Existing, outcome: Outcome, options: RestoreO
   const conflict = (cause: string) =>
     refuse(
       'conflict',
-      `${cause} Correct it with kubectl. If you pass --overwrite instead, all later changes to it are lost.`,
+      `${cause} Correct it with kubectl. To discard all later changes to it instead, ${overwriteOnlyIt}.`,
     );
   if (edits.length === 0) return conflict('It was changed again since.');
   const conflicts: FieldPath[] = [];
@@ -231,7 +236,7 @@ async function planPatch(existing: Existing, outcome: Outcome, options: RestoreO
     ? `${cause} To get the kubectl patch that reverts it, which shows the Secret's data, pass --show-secrets.`
     : `${cause} A kubectl patch reverts only the fields of this action.`;
   const command = isHidden ? undefined : patchCommand(resource, object, changes);
-  planned.patch = { message, command, laterChange };
+  planned.patch = { message, command, laterChange, before: object, after: target };
 }
 
 /** Assigned fields are all directly in `spec`. */
@@ -270,7 +275,7 @@ function immutableMessage(
   changes: readonly FieldChange[],
   { resource, planned }: Existing,
 ): string {
-  const message = `Kubernetes lets no update change its ${namesOf(changes.map(({ path }) => path))}.`;
+  const message = `These fields cannot be changed in Kubernetes: ${namesOf(changes.map(({ path }) => path))}.`;
   // S37: to delete any other object could destroy data, stop pods, or release an address.
   return undoRules.disposable.some((one) => one === resource)
     ? `${message} To get the old object back, delete this one with kubectl. Then ${overwriteAdvice(planned)}.`

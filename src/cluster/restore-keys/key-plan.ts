@@ -1,5 +1,6 @@
 import type { Revision } from '../../adapters/etcd/client/endpoint.ts';
 import type { LiveValue } from '../../adapters/etcd/client/raw-keys.ts';
+import type { KubernetesObject } from '../../adapters/kubernetes/decode.ts';
 import {
   type InspectedValue,
   isMarkedForDeletion,
@@ -93,8 +94,14 @@ export interface Outcome {
   readonly effects?: readonly string[] | undefined;
   /** It is among the `effects` of another key. */
   readonly isEffect?: boolean;
-  /** Its deletion was cancelled, but a controller may still be emptying it. */
+  /** A controller may still be emptying it, even if its deletion was cancelled. */
   readonly isSweeping?: boolean;
+  /** The old value, with what others changed while Kubernetes was deleting it. */
+  readonly withEdits?: StoredValue;
+  /** The revision at which its most recent deletion began, if the action wrote it before that. */
+  readonly deletedAt?: number;
+  /** It is encrypted, and was written shortly before its deletion. */
+  readonly mayBeMarked?: boolean;
   /** The last revision at which the key had its stored value. */
   readonly storedAt?: number;
 }
@@ -119,7 +126,7 @@ export interface PlannedKey {
   live: LiveSummary | undefined;
   /** The lease to attach the key to. */
   readonly leaseId?: string | undefined;
-  /** The keys without which this one must not be written. They come earlier, or in its group. */
+  /** The keys without which this one must not be written. They are written earlier, or with it. */
   needs?: PlannedKey[];
   /** Set if the write keeps the live status. It then depends only on this digest of the content. */
   liveDigest?: string;
@@ -128,7 +135,11 @@ export interface PlannedKey {
     readonly message: string;
     readonly command: string | undefined;
     readonly laterChange: LaterChange | undefined;
+    readonly before: KubernetesObject;
+    readonly after: KubernetesObject;
   };
+  /** An undo of this write would be refused. */
+  isOneWay?: boolean;
   /** The names of the claims that the additional pods of a StatefulSet will mount. */
   mounts?: readonly string[];
   /** Later checks and the write can change it. */
@@ -145,7 +156,8 @@ export type KeyGroup = PlannedKey | readonly PlannedKey[];
 export type OnProgress = (doneKeys: number, totalKeys: number) => void;
 
 /** What a command shows about a key. */
-export type KeyRow = Pick<PlannedKey, 'key' | 'verdict' | 'warnings' | 'patch' | 'needs'>;
+export type KeyRow = Pick<PlannedKey, 'key' | 'verdict' | 'warnings' | 'patch' | 'needs'> &
+  Partial<Pick<PlannedKey, 'live'>>;
 
 export interface RestoreOptions {
   readonly selector: Selector;
@@ -177,6 +189,18 @@ export function needsPatch({ verdict }: Pick<PlannedKey, 'verdict'>): boolean {
 /** Tells whether the restore will replace an object that Kubernetes is deleting. */
 export function cancelsDeletion(planned: PlannedKey): boolean {
   return planned.verdict.action === 'overwrite' && isMarkedForDeletion(planned.live);
+}
+
+/** Tells whether an earlier run has cancelled a deletion, whose last pass may still be under way. */
+export function isStillSwept({ key, live }: KeyRow, { outcomes }: RestoreOptions): boolean {
+  return live !== undefined && !isMarkedForDeletion(live) && !!outcomes?.get(key)?.isSweeping;
+}
+
+/** Tells whether an encrypted object was deleted and created again. Its UID would show that too. */
+export function isRecreatedUnseen({ live, stored }: PlannedKey): boolean {
+  if (live === undefined || (live.encryptionKey ?? stored.encryptionKey) === undefined)
+    return false;
+  return Number(live.createRevision ?? live.modRevision) > stored.modRevision;
 }
 
 /** Returns the value that the key will have after the restore, if any. */

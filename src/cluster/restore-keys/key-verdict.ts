@@ -1,3 +1,4 @@
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import type { LiveValue } from '../../adapters/etcd/client/raw-keys.ts';
 import {
   describeFinalizers,
@@ -7,6 +8,7 @@ import {
 } from '../../adapters/kubernetes/object-summary.ts';
 import { isKubernetesKey, isStoppedWhenMarked } from '../../adapters/kubernetes/undo-rules.ts';
 import { contentAt } from '../../adapters/kubernetes/value-content.ts';
+import { overwriteOnlyIt } from './advice.ts';
 import type {
   LiveSummary,
   Outcome,
@@ -15,6 +17,7 @@ import type {
   SkipReason,
   Verdict,
 } from './key-plan.ts';
+import { printableKey } from './selector.ts';
 
 /** Millions of keys can have the same verdict, so they share one object. */
 const create: Verdict = { action: 'create' };
@@ -137,7 +140,22 @@ async function checkUndo(
   if (live && isMarkedForDeletion(live) && isStoppedWhenMarked(key, root))
     return stillDeleting(key, live, root);
   if (isUntouched || overwrite) return null;
-  return conflict('It was changed again since. To discard that change, pass --overwrite.');
+  return conflict(conflictMessage({ key, stored, live }, outcome));
+}
+
+function conflictMessage({ key, stored, live }: Compared, { deletedAt }: Outcome): string {
+  if (deletedAt !== undefined && (live === undefined || isMarkedForDeletion(live))) {
+    const selection = `${deletedAt - 1}..${deletedAt} --key ${shellQuote(printableKey(key))}`;
+    return (
+      'It was changed, and then deleted. If it should exist, first undo only that deletion: ' +
+      `pass "${selection}" instead of your IDs and selection. Then repeat this command.`
+    );
+  }
+  const hidden =
+    stored.encryptionKey === undefined
+      ? ''
+      : ' It is encrypted, so that may be only its status. If that write is a part of the mistake, pass its ID too.';
+  return `It was changed again since, and that change stays.${hidden} To discard it, ${overwriteOnlyIt}.`;
 }
 
 async function liveDigestOf(key: string, found: LiveValue | undefined, root: string) {
@@ -156,6 +174,7 @@ export async function discardsChange(
   { outcomes, overwrite, selector: { root } }: RestoreOptions,
 ): Promise<boolean> {
   const outcome = overwrite ? outcomes?.get(key) : undefined;
+  if (outcome?.withEdits) return true;
   return outcome !== undefined && !isAsLeft(await liveDigestOf(key, found, root), outcome);
 }
 
@@ -168,7 +187,7 @@ export function mayBelongToKubernetes(key: string, value: InspectedValue, root: 
 export function stillDeleting(key: string, live: LiveSummary, root: string): Verdict {
   const advice = isStoppedWhenMarked(key, root)
     ? 'The deletion of a Pod cannot be cancelled. Wait until it is gone.'
-    : 'To cancel the deletion now, pass --overwrite. If it finishes, data may be destroyed.';
+    : `To cancel the deletion now, run "e2d undo", or ${overwriteOnlyIt}. If it finishes, data may be destroyed.`;
   const message = `Kubernetes is still deleting it.${describeFinalizers(live)} ${advice}`;
   return { action: 'refuse', reason: 'terminating', message };
 }

@@ -1,21 +1,17 @@
 import type { RawKeys } from '../../adapters/etcd/client/raw-keys.ts';
-import {
-  type InspectedValue,
-  inspectValue,
-  type Owner,
-} from '../../adapters/kubernetes/object-summary.ts';
+import type { InspectedValue, Owner } from '../../adapters/kubernetes/object-summary.ts';
 import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
 import { directoryOfKind } from '../../adapters/kubernetes/type-names.ts';
 import { definitionKey } from '../../adapters/kubernetes/undo-rules.ts';
+import { liveSummaries, type Read } from './read-once.ts';
 
 /** Finds the owners of objects in the running cluster, and reads each key once. */
 export class LiveOwners {
-  readonly #cluster: Pick<RawKeys, 'read'>;
+  readonly read: Read<InspectedValue | undefined>;
   readonly #root: string;
-  readonly #known = new Map<string, InspectedValue | undefined>();
 
   constructor(cluster: Pick<RawKeys, 'read'>, root: string) {
-    this.#cluster = cluster;
+    this.read = liveSummaries(cluster);
     this.#root = root;
   }
 
@@ -28,13 +24,5 @@ export class LiveOwners {
     if (isGuess && (definition === undefined || !(await this.read(definition)))) return [];
     const scopes = parsed.namespace === null ? [''] : [`${parsed.namespace}/`, ''];
     return scopes.map((scope) => `${this.#root}/${directory}/${scope}${name}`);
-  }
-
-  async read(key: string): Promise<InspectedValue | undefined> {
-    if (!this.#known.has(key)) {
-      const live = (await this.#cluster.read([key])).get(key);
-      this.#known.set(key, live && (await inspectValue(live.value)));
-    }
-    return this.#known.get(key);
   }
 }

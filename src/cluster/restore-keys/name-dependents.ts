@@ -1,10 +1,12 @@
 import { namespaceKey, parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
 import { isReaction, isReleaseRecord } from '../../adapters/kubernetes/undo-rules.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { markedWarning } from './advice.ts';
 import { addWarning, isWritten, type PlannedKey } from './key-plan.ts';
 import type { KeySource } from './key-source.ts';
 import { printableKey } from './selector.ts';
-import { findDeletions, withDependents } from './undo/dependents.ts';
+import { withDependents } from './undo/dependents.ts';
+import { findDeletions } from './undo/find-deletions.ts';
 import { readKeyHistories } from './undo/key-histories.ts';
 import { afterRevision, startAfter } from './undo/timeline-changes.ts';
 
@@ -34,11 +36,17 @@ export async function nameDependents(
   try {
     if (await startAfter(afterRevision(revision), context)) return;
     const first = revision + 1;
-    const deletions = await findDeletions({ first, endMs: deletion.end.seenMs }, root, context);
-    if (![...deletions.keys()].some(isOmitted)) return;
+    const span = { first, endMs: deletion.end.seenMs, deleted: [] };
+    const { steps, hiddenMarks, mayBeMarked } = await findDeletions(span, root, context);
+    for (const one of objects) {
+      const { encryptionKey, modRevision, version } = one.stored;
+      const isUnclear = mayBeMarked.has(one.key) && encryptionKey !== undefined && version > 1;
+      if (isUnclear || hiddenMarks.has(modRevision)) addWarning(one, markedWarning(one));
+    }
+    if (![...steps.keys()].some(isOmitted)) return;
     const histories = await readKeyHistories(
-      deletions,
-      { first, root },
+      steps,
+      { first, root, hiddenMarks },
       { ...context, warn: () => {} },
     );
     const omitted = [...withDependents(restored, histories, root)].filter(isOmitted);

@@ -17,6 +17,7 @@ import { readAdvice, rebindAdvice } from './advice.ts';
 import {
   addNeed,
   addWarning,
+  isRecreatedUnseen,
   isWritten,
   type KeyGroup,
   type PlannedKey,
@@ -50,7 +51,7 @@ export function groupByOwner(
   const byKey = new Map(
     keys.filter(({ key }) => options.outcomes?.get(key)?.isEffect).map((one) => [one.key, one]),
   );
-  const effectsOf = ({ key }: PlannedKey) =>
+  const deletedBy = ({ key }: PlannedKey) =>
     (options.outcomes?.get(key)?.effects ?? []).flatMap((effect) => byKey.get(effect) ?? []);
   const dependents = new Map<PlannedKey, PlannedKey[]>();
   const waitingFor = new Map<PlannedKey, number>();
@@ -63,7 +64,7 @@ export function groupByOwner(
           byUid.get(uid) ?? encrypted.get(`${namespace}/${name}`) ?? encrypted.get(name) ?? [],
       )
       .filter((owner) => !followsDependents(owner, options))
-      .concat(effectsOf(planned));
+      .concat(deletedBy(planned));
     // A volume is written with its claim, like a dependent.
     const claimUid = planned.stored.object?.spec?.claimRef?.uid;
     const claim = claimUid === undefined ? undefined : byUid.get(claimUid);
@@ -166,8 +167,8 @@ function encryptedByName(keys: readonly PlannedKey[], root: string) {
   return byName;
 }
 
-/** The owners that are not in the plan, by `ownerId`: what will have each one's name, if anything. */
-type OtherOwners = ReadonlyMap<string, InspectedValue | undefined>;
+/** What has the name of each owner, by `ownerId`: a key of the plan, a live value, or nothing. */
+type OtherOwners = ReadonlyMap<string, PlannedKey | InspectedValue | undefined>;
 
 function ownerId({ uid }: Owner, { key }: PlannedKey, { selector }: RestoreOptions): string {
   return `${parseObjectKey(key, selector.root)?.namespace} ${uid}`;
@@ -183,15 +184,14 @@ export async function findOwners(
   const objects = new Map(
     keys.filter(({ stored }) => isKubernetesValue(stored)).map((one) => [one.key, one]),
   );
-  const found = new Map<string, InspectedValue | undefined>();
+  const found = new Map<string, PlannedKey | InspectedValue | undefined>();
   for (const planned of objects.values()) {
     if (!isWritten(planned) && !isExchangeable(planned)) continue;
     for (const owner of ownersOf(planned.stored)) {
       const id = ownerId(owner, planned, options);
       for (const key of await live.keysOf(owner, planned.key)) {
         if (found.get(id) !== undefined) break;
-        const ofPlan = objects.get(key);
-        found.set(id, ofPlan ? valueAfter(ofPlan) : await live.read(key));
+        found.set(id, objects.get(key) ?? (await live.read(key)));
       }
     }
   }
@@ -206,7 +206,8 @@ function isExchangeable(planned: PlannedKey): boolean {
 }
 
 function isReturning({ live, stored }: PlannedKey): boolean {
-  return isMarkedForDeletion(live) || live?.object?.metadata.uid !== stored.object?.metadata.uid;
+  if (live === undefined || isMarkedForDeletion(live)) return true;
+  return live.object?.metadata.uid !== stored.object?.metadata.uid;
 }
 
 /** S39: the garbage collector deletes an object that has owners, if none of them exists. */
@@ -217,16 +218,29 @@ function checkOwners(
   options: RestoreOptions,
 ): void {
   const references = ownersOf(planned.stored);
+  const ownerOf = (reference: Owner) =>
+    byUid.get(reference.uid) ?? others.get(ownerId(reference, planned, options));
+  const plannedOf = (reference: Owner) => {
+    const owner = ownerOf(reference);
+    return owner && 'key' in owner ? [owner] : [];
+  };
   const fateOf = (reference: Owner) => {
-    const [ofPlan, id] = [byUid.get(reference.uid), ownerId(reference, planned, options)];
-    const value = ofPlan ? valueAfter(ofPlan) : others.get(id);
-    if (ofPlan === undefined && (!others.has(id) || (value && !value.object))) return 'unknown';
+    const owner = ownerOf(reference);
+    if (owner === undefined && !others.has(ownerId(reference, planned, options))) return 'unknown';
+    const value = owner && 'key' in owner ? valueAfter(owner) : owner;
     if (value === undefined || isMarkedForDeletion(value)) return 'gone';
+    const [ofPlan] = plannedOf(reference);
+    // An encrypted owner hides its UID, but the plan has the one from the dependent's time.
+    if (ofPlan && !value.object && isWritten(ofPlan)) return 'exists';
+    if (ofPlan?.verdict.action === 'refuse' && isRecreatedUnseen(ofPlan)) return 'replaced';
+    if (!value.object) return 'unknown';
     return value.object?.metadata.uid === reference.uid ? 'exists' : 'replaced';
   };
   const fates = references.map(fateOf);
   const existing = references.filter((_, at) => fates[at] === 'exists');
-  const returning = existing.flatMap(({ uid }) => byUid.get(uid) ?? []).filter(isReturning);
+  const returning = existing
+    .flatMap(plannedOf)
+    .filter((one) => isWritten(one) && (isReturning(one) || isRecreatedUnseen(one)));
   // One owner is enough, but a later check or the write can still refuse one that is not back yet.
   if (returning[0] && returning.length === existing.length) addNeed(planned, returning[0]);
   if (references.length === 0 || existing.length > 0) return;

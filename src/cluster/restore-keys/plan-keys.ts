@@ -10,16 +10,18 @@ import {
 } from '../../adapters/kubernetes/object-summary.ts';
 import { isRecreated } from '../../adapters/kubernetes/undo-rules.ts';
 import { inParallel } from '../../base/clock/in-parallel.ts';
+import { markedWarning } from './advice.ts';
 import { checkConflicts } from './check-conflicts.ts';
 import { checkDependents } from './check-dependents.ts';
 import { checkVolumes } from './check-volumes.ts';
-import { Definitions } from './definitions.ts';
+import { liveDefinitions } from './definitions.ts';
 import { planExistingObject, withholdPatches } from './existing-objects.ts';
 import { inBatches } from './in-batches.ts';
 import {
   addWarning,
   cancelsDeletion,
   changedSincePreview,
+  isStillSwept,
   isWritten,
   type KeyGroup,
   type LiveSummary,
@@ -38,6 +40,10 @@ const discardWarnings = ['It was changed again since, and that change will be di
 const permanentWarning = 'Its lease has expired. It is written without one, so it never expires.';
 const effectWarning =
   'It was deleted soon after the edit of its owner. If that was on purpose, delete it again afterwards.';
+const editedWarning = 'It was changed while it was being deleted, and that change stays.';
+const sweptWarning =
+  'Its deletion is cancelled, but Kubernetes may still be emptying it. The undo waits for that, ' +
+  'and also restores what is deleted meanwhile.';
 const finalizerWarning =
   'Finalizers may already have destroyed things outside etcd, such as volumes or load balancers.';
 
@@ -56,7 +62,7 @@ export async function planKeys(
   const hasLease = new Map<string | undefined, boolean>();
   const planned: PlannedKey[] = [];
   const noWarnings: readonly string[] = [];
-  const definitions = new Definitions(cluster, options.selector.root);
+  const definitions = liveDefinitions(cluster, options.selector.root);
   for (const batch of inBatches(values, maxOperations)) {
     const keys = batch.map(([key]) => key);
     const liveValues = await cluster.read(keys.filter((key) => !isOffLimits(key)));
@@ -66,7 +72,8 @@ export async function planKeys(
     );
     const checkLease = async (id: string) => hasLease.set(id, await cluster.hasLease(id));
     await inParallel([...new Set(leaseIds)], checkLease, { atMost: 16, signal });
-    for (const [key, stored] of batch) {
+    for (const [key, old] of batch) {
+      const stored = (!options.overwrite && options.outcomes?.get(key)?.withEdits) || old;
       const found = liveValues.get(key);
       const live = found && (await summaryOf(found));
       const leaseId = hasLease.get(stored.leaseId) ? stored.leaseId : undefined;
@@ -101,7 +108,11 @@ export async function planKeys(
   for (const one of planned) {
     const isPut = isWritten(one) && one.verdict.action !== 'delete';
     if (isPut && one.leaseId !== one.stored.leaseId) addWarning(one, permanentWarning);
-    if (isPut && options.outcomes?.get(one.key)?.isEffect) addWarning(one, effectWarning);
+    const outcome = options.outcomes?.get(one.key);
+    if (isPut && outcome?.isEffect) addWarning(one, effectWarning);
+    if (isPut && outcome?.withEdits && !options.overwrite) addWarning(one, editedWarning);
+    if (isPut && outcome?.mayBeMarked) addWarning(one, markedWarning(one));
+    if (isStillSwept(one, options)) addWarning(one, sweptWarning);
   }
   for (const one of planned.filter(cancelsDeletion))
     addWarning(

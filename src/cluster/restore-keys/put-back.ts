@@ -1,4 +1,3 @@
-import { quotedCommand } from '../../../machines/suggested-command.ts';
 import { EtcdError } from '../../adapters/etcd/client/etcd-error.ts';
 import {
   type ConditionalPut,
@@ -16,8 +15,10 @@ import {
 import { systemClock } from '../../base/clock/clock.ts';
 import { pause } from '../../base/clock/pause.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
+import { previousVersionCommand } from './advice.ts';
 import { refuseWithoutNeeds } from './check-dependents.ts';
 import { valueToWrite } from './existing-objects.ts';
+import { inBatches } from './in-batches.ts';
 import {
   addWarning,
   changedSincePreview,
@@ -108,13 +109,10 @@ function reportLoss(planned: PlannedKey, fate: 'deleted' | 'replaced', { warn }:
   planned.verdict = { action: 'refuse', reason: 'deleted-again', message };
 }
 
-/** An object with a finalizer is written once more when its deletion begins. */
-function markedAdvice({ key, stored }: PlannedKey): string {
-  const [name, at] = [printableKey(key), stored.modRevision - 1];
-  const command = quotedCommand('snapshot', 'restore-keys', '--key', name, '--at', at);
+function markedAdvice(planned: PlannedKey): string {
   return (
-    'It is encrypted, and may have been marked for deletion already, as every claim is before it ' +
-    `goes. First try its previous version, with ${command}. If that fails too: `
+    'It is encrypted, and may have been marked for deletion already. First try its previous ' +
+    `version, with ${previousVersionCommand(planned)}. If that fails too: `
   );
 }
 
@@ -132,25 +130,35 @@ export async function writeKeys(
   cluster: Cluster,
   onProgress?: OnProgress,
 ): Promise<void> {
-  const writtenOf = (group: KeyGroup) =>
-    ('key' in group ? [group] : group).filter((one) => isWritten(one) && !one.writtenAt);
+  const writtenOf = (group: KeyGroup) => ('key' in group ? [group] : group).filter(isPending);
   const total = groups.reduce((sum, group) => sum + writtenOf(group).length, 0);
-  let batch: PlannedKey[] = [];
+  let batch = new Set<PlannedKey>();
   let [batchBytes, done] = [0, 0];
   for (const group of groups) {
-    const keys = writtenOf(group);
+    const keys = withNeeds(writtenOf(group)).filter((one) => !batch.has(one));
     const bytes = bytesOf(keys);
-    if (!fitsInRequest(batch.length + keys.length, batchBytes + bytes)) {
-      await writeBatch(batch, cluster);
-      done += batch.length;
+    if (!fitsInRequest(batch.size + keys.length, batchBytes + bytes)) {
+      await writeBatch([...batch], cluster);
+      done += batch.size;
       onProgress?.(done, total);
-      [batch, batchBytes] = [[], 0];
+      [batch, batchBytes] = [new Set(), 0];
     }
-    for (const planned of keys) batch.push(planned);
+    for (const planned of keys) batch.add(planned);
     batchBytes += bytes;
   }
-  await writeBatch(batch, cluster);
+  await writeBatch([...batch], cluster);
   onProgress?.(total, total);
+}
+
+function isPending(planned: PlannedKey): boolean {
+  return isWritten(planned) && !planned.writtenAt;
+}
+
+function withNeeds(keys: readonly PlannedKey[]): readonly PlannedKey[] {
+  if (keys.every(({ needs }) => needs === undefined)) return keys;
+  const all = new Set(keys);
+  for (const { needs = [] } of all) for (const one of needs.filter(isPending)) all.add(one);
+  return [...all];
 }
 
 function bytesOf(keys: readonly PlannedKey[]): number {
@@ -175,8 +183,40 @@ async function writeBatch(keys: readonly PlannedKey[], cluster: Cluster): Promis
       return;
     }
   }
-  await writeBatch(batch.slice(0, batch.length >> 1), cluster);
-  await writeBatch(batch.slice(batch.length >> 1), cluster);
+  const split = splitOf(batch);
+  // S39: a StatefulSet comes before the claims that it owns, but must not be written without them.
+  if (split === undefined && (await refuseChanged(batch, cluster)))
+    return writeBatch(batch, cluster);
+  await writeBatch(batch.slice(0, split ?? batch.length >> 1), cluster);
+  await writeBatch(batch.slice(split ?? batch.length >> 1), cluster);
+}
+
+/** Returns the index nearest to the middle before which no key needs a later one, if there is any. */
+function splitOf(batch: readonly PlannedKey[]): number | undefined {
+  const indexes = new Map(batch.map((planned, index) => [planned, index]));
+  const distance = (index = Infinity) => Math.abs(index - (batch.length >> 1));
+  let [reach, best]: [number, number?] = [0];
+  for (const [index, { needs = [] }] of batch.entries()) {
+    if (index > reach && distance(index) < distance(best)) best = index;
+    for (const needed of needs) reach = Math.max(reach, indexes.get(needed) ?? 0);
+  }
+  return best;
+}
+
+/** Refuses the keys whose write would fail now. Returns false if there is none. */
+async function refuseChanged(keys: readonly PlannedKey[], cluster: Cluster): Promise<boolean> {
+  for (const batch of inBatches(keys, maxOperations)) {
+    const fresh = await cluster.read(batch.map(({ key }) => key));
+    for (const planned of batch) {
+      const found = fresh.get(planned.key);
+      const isChanged =
+        planned.liveDigest === undefined
+          ? found?.modRevision !== planned.live?.modRevision
+          : (await valueToWrite(planned, found)) === null;
+      if (isChanged) planned.verdict = changedSincePreview;
+    }
+  }
+  return !keys.every(isWritten);
 }
 
 /** A controller can update a status between e2d's read of it and the write. */

@@ -1,6 +1,7 @@
 import { expect } from 'vitest';
 import { callE2d } from '../../support/call-e2d.ts';
 import type { ControlPlane } from '../../support/kubernetes/control-plane.ts';
+import { Operator } from '../../support/kubernetes/operator.ts';
 import { listedActions } from '../../support/undo.ts';
 
 /** Encrypts these resources with one key, named as k3s does, and without the provider `identity`. */
@@ -32,7 +33,7 @@ export async function refuseUnreadableObjects(plane: ControlPlane): Promise<void
   await api.delete('/api/v1/namespaces/default/limitranges/old');
   await plane.controllerManager.stop();
   await plane.apiServer.stop();
-  configure(plane, ['secrets', 'limitranges'], '09:58:02');
+  configure(plane, ['secrets', 'limitranges', 'persistentvolumeclaims'], '09:58:02');
   await plane.startApiServer();
   for (const one of pair('new')) await api.apply(one);
   await plane.isBackedUp();
@@ -54,4 +55,24 @@ export async function refuseUnreadableObjects(plane: ControlPlane): Promise<void
     }
     expect(await api.list(`/api/v1/${resource}`)).toMatchObject([{ metadata: { name: 'new' } }]);
   }
+}
+
+/** Runs after `refuseUnreadableObjects`, and plays the controller, which that has stopped. */
+export async function restoreEncryptedClaim(plane: ControlPlane): Promise<void> {
+  const [{ api }, operator] = [plane, new Operator(plane)];
+  const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+  const claim = {
+    apiVersion: 'v1',
+    kind: 'PersistentVolumeClaim',
+    metadata: { name: 'data' },
+    spec,
+  };
+  const { uid } = (await api.apply(claim)).metadata;
+  await api.delete(claim);
+  const period = await operator.periodOf(() => operator.set(claim, ['metadata', 'finalizers'], []));
+  await operator.isGone(claim);
+  const { exit, err } = await operator.e2d('undo', period, '--namespace', 'default', '--yes');
+  expect(exit, err).toBe(0);
+  const { metadata } = await operator.get(claim);
+  expect([metadata.uid, metadata.deletionTimestamp]).toEqual([uid, undefined]);
 }

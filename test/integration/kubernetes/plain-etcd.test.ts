@@ -3,7 +3,11 @@ import { BackupProcess } from '../../support/backup-process.ts';
 import { hasKubernetes } from '../../support/kubernetes/binaries.ts';
 import { ControlPlane } from '../../support/kubernetes/control-plane.ts';
 import { fileTestStore } from '../../support/shelf.ts';
-import { firstEncryptionFlags, refuseUnreadableObjects } from './changed-encryption.ts';
+import {
+  firstEncryptionFlags,
+  refuseUnreadableObjects,
+  restoreEncryptedClaim,
+} from './changed-encryption.ts';
 import { explainUsage } from './explain-usage.ts';
 import { findWriters } from './likely-writers.ts';
 import { recoverNamespace } from './namespace-recovery.ts';
@@ -25,6 +29,7 @@ test.skipIf(!hasKubernetes)(
     await undoRandomAccidents(plane, seeds, { encryptsSecrets: false });
     await expectNamespaceKept();
     await refuseUnreadableObjects(plane);
+    await restoreEncryptedClaim(plane);
   },
   600_000 + seeds.length * 10_000,
 );

@@ -21,6 +21,7 @@ export async function undoAfterReactions(plane: ControlPlane): Promise<void> {
     savesCondemnedClaims,
     pointsToOwnerEdit,
     finishesSweep,
+    keepsEditDuringDeletion,
   ];
   const results = await Promise.allSettled(
     cases.map(async (one) => {
@@ -321,6 +322,30 @@ async function pointsToOwnerEdit(operator: Operator, namespace: string): Promise
   await undo(0, operator, `${from}..${edit}`, '--namespace', namespace);
   const { metadata } = await operator.get(settings);
   expect([metadata.uid, metadata['ownerReferences']]).toEqual([uid, undefined]);
+}
+
+async function keepsEditDuringDeletion(operator: Operator, name: string): Promise<void> {
+  const { api } = operator.plane;
+  const finalizers = [`${group}/held`];
+  const namespace = manifest('v1', 'Namespace', { metadata: { name } });
+  const held = named(name, 'held', manifest('v1', 'ConfigMap', { metadata: { finalizers } }));
+  await api.apply(held);
+  const period = await operator.periodOf(() => api.delete(namespace));
+  await operator.until(namespace, (one) => read(one, 'status', 'conditions'));
+  await operator.until(held, ({ metadata }) => metadata.deletionTimestamp);
+  for (const one of [namespace, held]) await operator.set(one, ['metadata', 'labels', 'team'], 'a');
+  await undo(0, operator, period, '--namespace', name);
+  await undo(0, operator, period, '--namespace', name, '--dry-run');
+  const kept = await Promise.all([namespace, held].map((one) => operator.get(one)));
+  expect(kept).toMatchObject([
+    { spec: { finalizers: ['kubernetes'] }, status: { phase: 'Active' } },
+    { metadata: { finalizers } },
+  ]);
+  for (const { metadata } of kept)
+    expect([read(metadata, 'labels', 'team'), metadata.deletionTimestamp]).toEqual([
+      'a',
+      undefined,
+    ]);
 }
 
 /** A finalizer keeps the namespace, and this test plays the controller's last pass. */

@@ -1,53 +1,17 @@
-import {
-  type InspectedValue,
-  inspectValue,
-  ownersOf,
-} from '../../../adapters/kubernetes/object-summary.ts';
+import { type InspectedValue, ownersOf } from '../../../adapters/kubernetes/object-summary.ts';
 import { resources } from '../../../adapters/kubernetes/resources.ts';
 import { parseObjectKey } from '../../../adapters/kubernetes/storage-key.ts';
 import { directoryOfKind } from '../../../adapters/kubernetes/type-names.ts';
 import {
   containersOf,
-  isCondemnedClaim,
-  isRoutineKey,
   isShortLived,
   releaseOfRecord,
 } from '../../../adapters/kubernetes/undo-rules.ts';
 import { releaseOf } from '../../../adapters/kubernetes/value-content.ts';
-import { latin1Of } from '../../backup/key-history/key-selection.ts';
-import { kindOf, type SearchContext } from '../changes-after.ts';
-import { isDeleting } from '../deletion.ts';
 import type { LiveOwners } from '../live-owners.ts';
 import type { StoredValue } from '../stored-values.ts';
 import type { Write } from './classify-writes.ts';
 import type { KeyHistory } from './key-histories.ts';
-import { afterRevision, timelineChanges } from './timeline-changes.ts';
-
-/** How long after a deletion Kubernetes is expected to have begun deleting all that goes with it. */
-const reactionMs = 10 * 60_000;
-
-/** Returns the revision at which the deletion of each object began, from `first` on. */
-export async function findDeletions(
-  { first, endMs }: { readonly first: number; readonly endMs: number },
-  root: string,
-  context: SearchContext,
-): Promise<Map<string, readonly number[]>> {
-  const deletions = new Map<string, readonly number[]>();
-  for await (const step of timelineChanges(afterRevision(first - 1), context)) {
-    // An earlier version may be in the gap.
-    if (step.kind === 'gap' || step.change.seen.toMs > endMs + reactionMs) break;
-    for (const event of step.change.events) {
-      const key = latin1Of(event.key);
-      if (deletions.has(key) || isRoutineKey(key, root) || !parseObjectKey(key, root)) continue;
-      const isClaim = event.kind === 'put' && key.startsWith(`${root}/${resources.claims}/`);
-      const isCondemned =
-        isClaim && isCondemnedClaim(key, root, (await inspectValue(event.value)).object);
-      if (isCondemned || isDeleting({ kind: await kindOf(event) }))
-        deletions.set(key, [step.change.revision]);
-    }
-  }
-  return deletions;
-}
 
 /** Returns the given keys, and all deleted objects that went with one of them. */
 export function withDependents(

@@ -5,7 +5,12 @@ import type {
 import { revisions } from '../../../../machines/backup/planner/refusals.ts';
 import type { KeyVersion } from '../../../adapters/etcd/data-dir/database-keys.ts';
 import { likelyWriter } from '../../../adapters/kubernetes/likely-writer.ts';
-import { inspectValue, ownersOf } from '../../../adapters/kubernetes/object-summary.ts';
+import { withoutMark } from '../../../adapters/kubernetes/live-state.ts';
+import {
+  inspectValue,
+  isMarkedForDeletion,
+  ownersOf,
+} from '../../../adapters/kubernetes/object-summary.ts';
 import { isCondemnedClaim, isKubernetesKey } from '../../../adapters/kubernetes/undo-rules.ts';
 import { contentAt, contentOf } from '../../../adapters/kubernetes/value-content.ts';
 import { runWithPlan } from '../../backup/change-log/follow-plan.ts';
@@ -44,18 +49,33 @@ export interface KeyHistory {
   editedAt?: number;
   /** The mistake gave it an owner, so a deletion that begins by this time is a part of the mistake. */
   collectedByMs?: number;
+  /** The revision at which its most recent deletion began, and its version from before that. */
+  deletedAt?: number | undefined;
+  deleted?: StoredValue | undefined;
+  /** The mistake has written it in more than one way. */
+  isMixed?: boolean;
+  /** `before`, with what others changed while Kubernetes was deleting it. */
+  withEdits?: StoredValue | undefined;
+}
+
+interface Reader {
+  readonly root: string;
+  /** The revisions of encrypted writes that are marked for deletion. */
+  readonly hiddenMarks: ReadonlySet<number>;
+  readonly keeper: VersionKeeper;
 }
 
 /** The garbage collector usually deletes an object within a second if its new owner is missing. */
 const collectionMs = 30_000;
 
-/** Reads the history of keys, given the revisions of their writes. None may be before `first`. */
+/** Reads the history of keys, given the revisions of their writes. Only a hidden mark may be before `first`. */
 export async function readKeyHistories(
   written: ReadonlyMap<string, readonly number[]>,
-  { first, root }: { readonly first: number; readonly root: string },
+  { first: start, ...known }: { readonly first: number } & Omit<Reader, 'keeper'>,
   context: KeyContext,
 ): Promise<ReadonlyMap<string, KeyHistory>> {
   const selector = selectorOf({ names: [...written.keys()].map(printableKey) });
+  const first = [...known.hiddenMarks].reduce((a, b) => Math.min(a, b), start);
   const since = afterRevision(first - 1);
   const values = await readValuesBefore(first, selector, context);
   const histories = new Map<string, KeyHistory>();
@@ -67,7 +87,7 @@ export async function readKeyHistories(
       isMarked: false,
       count: 0,
     });
-  const keeper = new VersionKeeper(context.valueFile);
+  const reader = { ...known, keeper: new VersionKeeper(context.valueFile) };
   for await (const step of timelineChanges(since, context, selector.selection)) {
     if (step.kind === 'gap') {
       context.warn(
@@ -78,7 +98,7 @@ export async function readKeyHistories(
     }
     for (const event of step.change.events) {
       const history = histories.get(latin1Of(event.key));
-      if (history !== undefined) await record(event, step.change, history, { keeper, root });
+      if (history !== undefined) await record(event, step.change, history, reader);
     }
   }
   return histories;
@@ -115,7 +135,7 @@ async function record(
   event: StoredEvent,
   { revision, seen }: StoredRevision,
   history: KeyHistory,
-  { keeper, root }: { readonly keeper: VersionKeeper; readonly root: string },
+  { keeper, root, hiddenMarks }: Reader,
 ): Promise<void> {
   const replace = async (old: KeyVersion | undefined) => {
     keeper.release(old);
@@ -130,17 +150,25 @@ async function record(
   const key = latin1Of(event.key);
   const content = event.kind === 'put' ? await contentAt(key, event, root) : undefined;
   const digest = content?.digest ?? null;
-  const isMarked = content?.markedAt !== undefined;
+  const isMarked = content?.markedAt !== undefined || hiddenMarks.has(revision);
   const isCollected = (digest === null || isMarked) && seen.toMs <= (history.collectedByMs ?? 0);
-  const endsDeletion =
-    ((history.isMarked && digest === null) || isCollected) && history.laterChange === undefined;
+  const isEditedMeanwhile =
+    !isOwn && isMarked && digest !== history.digest && (await keepEdit(event, history));
+  const continuesDeletion =
+    ((history.isMarked && digest === null) || isCollected || isEditedMeanwhile) &&
+    history.laterChange === undefined;
+  if (isOwn && history.count > 0 && digest !== null && digest !== history.digest)
+    history.isMixed = true;
   const previous = history.count === 0 ? history.before : history.latest;
   if (history.before?.object !== undefined) {
     const isKept = history.edits?.some(
       (edit) => edit.after === history.latest || edit.before === history.latest,
     );
-    const old = isOwn || isKept ? undefined : history.latest;
+    const isGone = isMarked || digest === null;
+    const old = isOwn || isKept || isGone ? undefined : history.latest;
     history.latest = await replace(old).then((value) => (isMarked ? undefined : value));
+    if (isGone && previous !== undefined)
+      [history.deletedAt, history.deleted] = [revision, previous];
     recordEdit(history, { isOwn, previous });
     if (isOwn && history.count === 0)
       history.oldGeneration = (await contentOf(history.before.value)).generation;
@@ -154,7 +182,7 @@ async function record(
   }
   // A client that writes the same value again, perhaps with a new lease, relies on it.
   const isPlain = !isKubernetesKey(key, root);
-  if (isOwn || endsDeletion) {
+  if (isOwn || continuesDeletion) {
     if (isOwn) history.count += 1;
     if (history.before === undefined) history.created = await replace(history.created);
     [history.digest, history.isMarked] = [digest, isMarked];
@@ -168,14 +196,36 @@ async function record(
   }
 }
 
+/**
+ * S39: an edit of an object that is being deleted stays when that deletion is undone. Returns false
+ * if the mistake did more than delete it, or if the two versions cannot be combined.
+ */
+async function keepEdit(event: StoredEvent, history: KeyHistory): Promise<boolean> {
+  const { before, isMarked, isMixed, laterChange, deletedAt, revisions } = history;
+  if (!before || event.kind !== 'put' || !isMarked || isMixed || laterChange) return false;
+  if (deletedAt !== revisions[0] || isMarkedForDeletion(before)) return false;
+  const value = await withoutMark(before.value, event.value);
+  if (value === null) return false;
+  const isSame = (await contentOf(value)).digest === (await contentOf(before.value)).digest;
+  const { createRevision, modRevision, version } = before;
+  history.withEdits = isSame
+    ? undefined
+    : { createRevision, modRevision, version, value, ...(await inspectValue(value)) };
+  return true;
+}
+
 /** Keeps the versions around each write of the mistake, so that only its own fields are reverted. */
 function recordEdit(
   history: KeyHistory,
   { isOwn, previous }: { readonly isOwn: boolean; readonly previous: StoredValue | undefined },
 ): void {
   const last = history.edits?.at(-1);
-  // A deletion ends with the object that takes the name, whoever creates that.
-  if (last !== undefined && (last.after === undefined || (isOwn && last.after === previous)))
+  const { latest, deleted } = history;
+  const isBack = latest && latest.object?.metadata.uid === deleted?.object?.metadata.uid;
+  // A deletion ends with the object that takes the name, whoever creates that. If the same one
+  // returns, the deletion has changed none of its fields.
+  if (last !== undefined && last.after === undefined && isBack && !isOwn) last.after = deleted;
+  else if (last !== undefined && (last.after === undefined || (isOwn && last.after === previous)))
     last.after = history.latest;
   else if (isOwn && previous !== undefined) {
     history.edits ??= [];

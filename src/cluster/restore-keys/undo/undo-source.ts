@@ -15,15 +15,11 @@ import { LiveOwners } from '../live-owners.ts';
 import type { RestoreContext } from '../request.ts';
 import { printableKey, type Selector, selectorOf } from '../selector.ts';
 import type { StoredValue } from '../stored-values.ts';
-import {
-  deletedByHelm,
-  effectsOfEdits,
-  findDeletions,
-  volumeKeyOf,
-  withDependents,
-} from './dependents.ts';
+import { deletedByHelm, effectsOfEdits, volumeKeyOf, withDependents } from './dependents.ts';
 import type { BackupEnd, Mistake } from './find-actions.ts';
-import { type KeyHistory, readKeyHistories } from './key-histories.ts';
+import { findDeletions, noDeletions } from './find-deletions.ts';
+import { isDeletion } from './group-actions.ts';
+import { type KeyHistory, readKeyHistories, readValuesBefore } from './key-histories.ts';
 import { findLastPass } from './last-pass.ts';
 
 /** What the planner needs to undo a mistake. */
@@ -70,22 +66,28 @@ export async function readUndoSource(
     else own.set(key, [revision]);
   }
   const hasObjects = writes.some(({ key }) => parseObjectKey(key, root) !== null);
-  const deletions = hasObjects ? await findDeletions({ first, endMs }, root, context) : [];
-  const written = new Map(deletions);
+  const span = { first, endMs, deleted: writes.filter(isDeletion).map(({ key }) => key) };
+  const deletions = hasObjects ? await findDeletions(span, root, context) : noDeletions();
+  const { steps: written, hiddenMarks, mayBeMarked } = deletions;
   for (const [key, revisions] of own) {
     // The deletion of a Pod or a claim can begin with a write that looks routine.
     const beginsEarlier =
       isStoppedWhenMarked(key, root) || key.startsWith(`${root}/${resources.claims}/`);
-    const [marked = Infinity] = beginsEarlier ? (written.get(key) ?? []) : [];
-    written.set(key, marked < (revisions[0] ?? 0) ? [marked, ...revisions] : revisions);
+    const earlier = (written.get(key) ?? []).filter(
+      (step) => step < (revisions[0] ?? 0) && (beginsEarlier || hiddenMarks.has(step)),
+    );
+    written.set(key, earlier.length > 0 ? earlier.concat(revisions) : revisions);
   }
-  const histories = await readKeyHistories(written, { first, root }, context);
+  const histories = await readKeyHistories(written, { first, root, hiddenMarks }, context);
   // The deletion went on for a while after it was cancelled.
   const sweeping = new Set<string>();
   for (const [key, history] of histories) {
     const { isMarked, revivedAt: cancelledAt } = history;
     if (cancelled?.keys.includes(key)) history.revivedAt = cancelled.endedAt + 1;
-    else if (isMarked && cancelledAt !== undefined && isSwept(key)) {
+    else if (!isMarked || !isSwept(key)) continue;
+    // The backup may not have the cancellation yet.
+    else if (cancelledAt === undefined) sweeping.add(key);
+    else {
       const { last, hasEnded } = await findLastPass({ key, cancelledAt }, root, context);
       history.revivedAt = last + 1;
       if (!hasEnded) sweeping.add(key);
@@ -118,8 +120,14 @@ export async function readUndoSource(
     const history = histories.get(key);
     const value = history?.before ?? history?.created;
     if (history === undefined || value === undefined) continue;
-    const { digest, isMarked, laterChange, before, edits } = history;
-    values.set(key, value);
+    const { digest, isMarked, laterChange, before, edits, withEdits, deletedAt } = history;
+    const isUnclear =
+      mayBeMarked.has(key) &&
+      history.revisions.length === 1 &&
+      !!before?.encryptionKey &&
+      value.version > 1;
+    const unmarked = isUnclear ? await readBeforeMark(key, value, root, context) : undefined;
+    values.set(key, unmarked ?? value);
     outcomes.set(key, {
       digest,
       isMarked,
@@ -127,6 +135,9 @@ export async function readUndoSource(
       isCreated: !before,
       isDependent: !own.has(key),
       ...(edits && { edits, effects: effects.get(key) }),
+      ...(withEdits && { withEdits }),
+      ...(deletedAt !== undefined && deletedAt !== history.revisions[0] && { deletedAt }),
+      ...(isUnclear && !unmarked && { mayBeMarked: true }),
       ...(allEffects.has(key) && { isEffect: true }),
       ...(sweeping.has(key) && { isSweeping: true }),
       ...(before?.object && { storedAt: (history.revisions[0] ?? first) - 1 }),
@@ -162,6 +173,25 @@ async function withoutRecreated(
       [...withDependents(direct.filter(isLost), histories, root)],
     ]),
   );
+}
+
+/** An encrypted claim can stay marked for days, while a pod uses it. */
+async function readBeforeMark(
+  key: string,
+  marked: StoredValue,
+  root: string,
+  context: RestoreContext,
+) {
+  if (!isBoundByUid(parseObjectKey(key, root)?.resource ?? '')) return undefined;
+  try {
+    const selector = selectorOf({ names: [printableKey(key)] });
+    const value = (await readValuesBefore(marked.modRevision, selector, context)).get(key);
+    return value?.createRevision === marked.createRevision ? value : undefined;
+  } catch (error) {
+    // The backup may not reach back that far. The preview then warns of the mark.
+    if (!(error instanceof E2dError) || context.signal.aborted) throw error;
+    return undefined;
+  }
 }
 
 const lostVolume: Outcome = {

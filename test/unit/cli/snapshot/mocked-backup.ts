@@ -64,12 +64,18 @@ export async function backupOf(...parts: readonly Part[]) {
     return { revision, versions: new Map(versions as never) };
   });
   const written: Record<string, string | null> = {};
+  let keepsWrites = false;
   const putAll = async (puts: readonly ConditionalPut[]) => {
-    for (const { key, value } of puts) written[key] = value && Buffer.from(value).toString();
+    for (const { key, value } of puts) {
+      written[key] = value && Buffer.from(value).toString();
+      if (keepsWrites && value) setLive(key, Buffer.from(value).toString(), { modRevision: '99' });
+    }
     return '99';
   };
   const live = new Map<string, LiveValue>();
-  const keys = { read: async () => live, scan: () => [], hasLease: async () => true, putAll };
+  const scan = (prefix: string) =>
+    keepsWrites ? [...live].filter(([key]) => key.startsWith(prefix)) : [];
+  const keys = { read: async () => live, scan, hasLease: async () => true, putAll };
   vi.mocked(catchUpWithCluster).mockImplementation(async (_, context) => context);
   /** What clients have written, from revision 101 on. */
   const liveEvents: StoredEvent[] = [];
@@ -85,5 +91,9 @@ export async function backupOf(...parts: readonly Part[]) {
     callE2d('undo', ...args, '--snapshot-backup-url', `file://${store}`);
   const setLive = (key: string, value: string, fields: Partial<LiveValue> = {}) =>
     live.set(key, { value: Buffer.from(value), createRevision: '1', modRevision: '1', ...fields });
-  return { call, undo, written, setLive, liveEvents };
+  /** From now on, reads and scans show what was written. */
+  const keepWrites = () => {
+    keepsWrites = true;
+  };
+  return { call, undo, written, setLive, liveEvents, keepWrites };
 }

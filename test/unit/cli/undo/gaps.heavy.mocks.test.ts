@@ -111,7 +111,7 @@ test('with --overwrite, does not say that all changed keys were left', async () 
   const { undo, setLive } = await backupOf([start(0, 10), {}, changes]);
   setLive('/a', 'later');
   const { err } = await undo('10..11', '--key', '/a', '--overwrite', '--delete-created', '--yes');
-  expect(err).toContain('Each refused key was changed again');
+  expect(err).toMatch(/changed since, so it is kept\..*Follow the advice above for each key\.\n$/s);
 });
 
 test.each([5, 100])(

@@ -19,7 +19,9 @@ test.each(['namespaces/shop', 'persistentvolumeclaims/shop/a'])(
   async (key) => {
     const live = { [key]: { metadata: { deletionTimestamp: 'then', finalizers: ['a.test/b'] } } };
     const stored = { [key]: {}, 'secrets/shop/a': {} };
-    const message = expect.stringMatching(/finalizer a\.test\/b\. To cancel .* pass --overwrite/);
+    const message = expect.stringMatching(
+      /finalizer a\.test\/b\. To cancel .* only this key .* --overwrite/,
+    );
     expect((await plan(stored, live)).find(key)?.verdict).toMatchObject({ message });
     const { find, outcome } = await plan(stored, live, { overwrite: true });
     expect([key, 'secrets/shop/a'].map(outcome)).toEqual(['overwrite', 'create']);

@@ -312,6 +312,33 @@ describe('S39: a StatefulSet that was deleted', () => {
     expect(cluster.transactions).toEqual([[db, claim, second]]);
   });
 
+  test.each([2, 150])(
+    'is not written if a client takes the name of one of %i claims',
+    async (count) => {
+      const names = Array.from({ length: count }, (_, at) => claim.replace(/0$/, `${at}`));
+      const claims = Object.fromEntries(names.map((name) => [name, ownedBy(db)]));
+      const { cluster, write, outcome } = await plan({
+        [db]: set(count),
+        ...claims,
+        'secrets/shop/a': {},
+      });
+      cluster.set({ [second]: { metadata: { uid: 'new' } } });
+      await write();
+      expect([db, claim, second].map(outcome)).toEqual(Array(3).fill('changed'));
+      expect(cluster.transactions.flat()).toEqual(['namespaces/shop', 'secrets/shop/a']);
+    },
+  );
+
+  test('is written together with its encrypted claims, which would come last', async () => {
+    const jobs = Object.fromEntries(
+      Array.from({ length: 200 }, (_, at) => [`jobs/shop/${at}`, {}]),
+    );
+    const live = { 'secrets/other/a': encrypted };
+    const { cluster, write } = await plan({ [db]: set(1), [claim]: encrypted, ...jobs }, live);
+    await write();
+    expect(cluster.transactions.find((keys) => keys.includes(db))).toContain(claim);
+  });
+
   test('needs the claims of the pods that it had, also if it is selected alone', async () => {
     const alone = { [db]: { ...set(2), status: { replicas: 1 } } };
     expect((await plan(alone)).outcome(db)).toBe('dependent-missing');
@@ -336,7 +363,51 @@ describe('S39: an encrypted StatefulSet', () => {
   });
 });
 
+describe('S39: an object whose owner is encrypted', () => {
+  const key = 'configmaps/shop/a';
+  const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'Deployment', name: 'web', uid: 'w' }];
+  const stored = { [web]: encrypted, [key]: { metadata: { ownerReferences } } };
+  const live = { 'secrets/other/a': encrypted };
+
+  test('is not written if the write of that owner fails', async () => {
+    const { cluster, write, outcome } = await plan(stored, live);
+    expect(outcome(key)).toBe('create');
+    cluster.set({ [web]: `${encrypted}new` });
+    await write();
+    expect([outcome(key), cluster.transactions.flat()]).toEqual(['changed', ['namespaces/shop']]);
+  });
+
+  test('is refused if that owner was created again', async () => {
+    const versions = [encrypted, '', `${encrypted}new`] as const;
+    expect((await undo(web, versions, { stored, live })).outcome(key)).toBe('owner-missing');
+  });
+});
+
+test('S39: an encrypted claim replaces a new one only with --force, and names its pods', async () => {
+  const live = { [claim]: `${encrypted}new`, 'pods/shop/db-0': encrypted };
+  const { outcome } = await plan({ [claim]: encrypted }, live, { overwrite: true });
+  expect(outcome(claim)).toBe('volume-in-use');
+  const { find } = await plan({ [claim]: encrypted }, live, { overwrite: true, force: true });
+  expect(find(claim)?.warnings.join()).toContain('delete them: every pod that mounts it');
+});
+
 describe('S37: the advice', () => {
+  test('for a conflict is to overwrite only that key', async () => {
+    const narrow = 'select only this key with --key, and pass --overwrite';
+    const conflicts = [
+      await undo('configmaps/shop/a', ['old', 'bad', 'later']),
+      await undo(web, [deployment('good'), deployment('bad'), deployment('other')]),
+    ];
+    for (const { message } of conflicts) expect(message).toContain(narrow);
+  });
+
+  test('is not to create a Service that exists', async () => {
+    const [key, ports] = ['services/specs/shop/a', [{ port: 80, nodePort: 30_000 }]];
+    const live = { 'services/specs/shop/b': { spec: { ports } } };
+    const { message } = await undo(key, [{ spec: { ports } }, { spec: {} }], { live });
+    expect(message).toContain('or correct this one');
+  });
+
   test('is not --overwrite for a claim whose owner was replaced too', async () => {
     const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'db', uid: db }];
     const old = { metadata: { ownerReferences }, spec: { volumeName: 'v' } };
