@@ -4,6 +4,7 @@ const file = 'test/unit/cluster/restore-keys/dangerous-writes.test.ts';
 const ofUndo = 'test/unit/cluster/restore-keys/undo.test.ts';
 const ofSweeps = 'test/unit/cluster/restore-keys/cancel-sweeps.test.ts';
 const ofObjects = 'test/unit/cluster/restore-keys/existing-objects.test.ts';
+const ofDeletions = 'test/unit/cli/undo/deletions.heavy.mocks.test.ts';
 
 export const undoGuards: readonly Guard[] = [
   {
@@ -235,5 +236,65 @@ export const undoGuards: readonly Guard[] = [
     find: 'isWritten(one) && one.writtenAt',
     without: 'isWritten(one)',
     caughtBy: { file: ofObjects, test: 'gets its patch only after them' },
+  },
+  {
+    id: 'S39-second-run-waits',
+    rule: 'S39',
+    guard: 'a second undo of a namespace waits for the last pass',
+    prevents: 'It succeeds, and the namespace then loses its finalizer.',
+    file: 'src/cli/snapshot/apply-keys.ts',
+    find: 'isWritten(row) || isStillSwept(row, options)',
+    without: 'isWritten(row)',
+    caughtBy: { file: ofDeletions, test: 'waits for the last pass' },
+  },
+  {
+    id: 'S39-hidden-mark',
+    rule: 'S39',
+    guard: 'an encrypted write in a namespace that is being emptied is a mark',
+    prevents: 'The undo succeeds, and Kubernetes then deletes a claim.',
+    file: 'src/cluster/restore-keys/undo/find-deletions.ts',
+    find: 'isHidden && isMark && continues',
+    without: 'isHidden && !isMark && continues',
+    caughtBy: { file: ofDeletions, test: 'loses the mark from the deletion' },
+  },
+  {
+    id: 'S39-edit-during-deletion',
+    rule: 'S39',
+    guard: 'the undo of a deletion keeps an edit that was made meanwhile',
+    prevents: 'A good edit is lost without a warning.',
+    file: 'src/cluster/restore-keys/plan-keys.ts',
+    find: '!options.overwrite && options.outcomes?.get(key)?.withEdits',
+    without: 'options.overwrite && options.outcomes?.get(key)?.withEdits',
+    caughtBy: { file: ofDeletions, test: 'stays if it was made during' },
+  },
+  {
+    id: 'S39-claim-lost-race',
+    rule: 'S39',
+    guard: 'a StatefulSet is not written if the write of a claim that it owns fails',
+    prevents: 'A database starts on new, empty volumes.',
+    file: 'src/cluster/restore-keys/put-back.ts',
+    find: 'if (isChanged) planned.verdict = changedSincePreview;',
+    without: '',
+    caughtBy: { file: ofObjects, test: 'if a client takes the name' },
+  },
+  {
+    id: 'S39-unclear-claim',
+    rule: 'S39',
+    guard: 'a StatefulSet is not scaled up if it may have given up an encrypted claim',
+    prevents: 'Kubernetes deletes the claim, and a database starts on an empty volume.',
+    file: 'src/cluster/restore-keys/check-dependents.ts',
+    find: 'unclear.push(name);',
+    without: ';',
+    caughtBy: { file: ofDeletions, test: 'may have given up' },
+  },
+  {
+    id: 'S39-encrypted-new-claim',
+    rule: 'S39',
+    guard: 'an encrypted claim replaces a new one only with --force',
+    prevents: 'Kubernetes destroys the data of the new volume.',
+    file: 'src/cluster/restore-keys/check-volumes.ts',
+    find: 'isRecreatedUnseen(claim))',
+    without: '!isRecreatedUnseen(claim))',
+    caughtBy: { file: ofObjects, test: 'replaces a new one only' },
   },
 ];

@@ -5,6 +5,7 @@ import {
   type InspectedValue,
   inspectValue,
   isMarkedForDeletion,
+  ownersOf,
 } from '../../adapters/kubernetes/object-summary.ts';
 import { claimsOnlyOf } from '../../adapters/kubernetes/one-way-edits.ts';
 import { resources } from '../../adapters/kubernetes/resources.ts';
@@ -53,7 +54,14 @@ export async function checkDependents(
       planned.isOneWay = true;
       refuse(planned, encryptedSetProblem);
     }
-    const lost = await lostClaims(planned, { objects, claimKeys, cluster, root });
+    const { storedAt = Infinity } = options.outcomes?.get(planned.key) ?? {};
+    const { lost, unclear } = await checkClaims(planned, storedAt, {
+      objects,
+      claimKeys,
+      cluster,
+      root,
+    });
+    if (lost.length === 0 && unclear.length > 0) refuse(planned, unclearClaimProblem(unclear));
     if (lost.length > 0) {
       const claims =
         lost.length > 1 ? `${lost[0]} and ${lost.length - 1} more are` : `${lost[0]} is`;
@@ -83,7 +91,10 @@ export function refuseWithoutNeeds(keys: readonly PlannedKey[], reason: RefusalR
     for (const planned of keys) {
       const missing = planned.needs?.find((needed) => !isWritten(needed));
       if (missing === undefined || !isWritten(planned)) continue;
-      const message = `It needs ${printableKey(missing.key)}, which is not restored.`;
+      const [name, uid] = [printableKey(missing.key), missing.stored.object?.metadata.uid];
+      const message = ownersOf(planned.stored).some((owner) => owner.uid === uid)
+        ? `Its owner ${name} is not restored, so Kubernetes would delete it. Resolve the owner's problem first.`
+        : `It needs ${name}, which is not restored.`;
       planned.verdict = { action: 'refuse', reason, message };
       isSpreading = true;
     }
@@ -106,13 +117,27 @@ interface Surroundings {
   readonly root: string;
 }
 
-/** Returns the claims that the new pods of a StatefulSet would lack. */
-async function lostClaims(set: PlannedKey, { objects, claimKeys, cluster, root }: Surroundings) {
-  if (!set.key.startsWith(`${root}/${resources.statefulSets}/`)) return [];
+function unclearClaimProblem([name]: readonly string[]): string {
+  return (
+    `Its claim ${name} is encrypted, and was written after this action. That write may make ` +
+    'Kubernetes delete the claim, so undo it too: pass its ID, or a period that includes it.'
+  );
+}
+
+/**
+ * Returns the claims that the new pods of a StatefulSet would lack, and the encrypted ones that it
+ * may have given up after the revision `storedAt`.
+ */
+async function checkClaims(
+  set: PlannedKey,
+  storedAt: number,
+  { objects, claimKeys, cluster, root }: Surroundings,
+) {
+  const [lost, unclear]: [string[], string[]] = [[], []];
+  if (!set.key.startsWith(`${root}/${resources.statefulSets}/`)) return { lost, unclear };
   const prefix = `${root}/${resources.claims}/${parseObjectKey(set.key, root)?.namespace}/`;
   const mounts = set.mounts ?? (await formerClaims(set, namesUnder(prefix, claimKeys)));
   const live = await cluster.read(mounts.map((name) => prefix + name));
-  const lost: string[] = [];
   for (const name of mounts) {
     const key = prefix + name;
     const [planned, found] = [objects.get(key), live.get(key)];
@@ -125,8 +150,11 @@ async function lostClaims(set: PlannedKey, { objects, claimKeys, cluster, root }
     const isGoing = isMarkedForDeletion(claim) || isCondemnedClaim(key, root, claim?.object);
     if (!claim || isOther || isGoing) lost.push(name);
     else if (planned !== undefined && isWritten(planned)) addNeed(set, planned);
+    const isStored = planned !== undefined && planned.verdict.action !== 'refuse';
+    const writtenAt = Number((isStored ? planned.stored : found)?.modRevision);
+    if (claim?.encryptionKey !== undefined && writtenAt > storedAt) unclear.push(name);
   }
-  return lost;
+  return { lost, unclear };
 }
 
 function namesUnder(prefix: string, keys: readonly string[]): readonly string[] {

@@ -32,11 +32,15 @@ async function clusterAfter(before: Record<string, string>, changes: Record<numb
   const all = { [namespace]: active, '/registry/secrets/b/a': encrypted(''), ...before };
   const backup = await backupOf([start(0, 10), all, changes]);
   const live = new Map(Object.entries(all));
-  for (const [, event] of Object.entries(changes).sort(([a], [b]) => Number(a) - Number(b))) {
+  const revisions = new Map<string, number>();
+  const inOrder = Object.entries(changes).sort(([a], [b]) => Number(a) - Number(b));
+  for (const [at, [, event]] of inOrder.entries()) {
+    revisions.set(String(event.key), 11 + at);
     if (event.kind === 'put') live.set(String(event.key), String(event.value));
     else live.delete(String(event.key));
   }
-  for (const [key, value] of live) backup.setLive(key, value);
+  for (const [key, value] of live)
+    backup.setLive(key, value, { modRevision: String(revisions.get(key) ?? 1) });
   backup.keepWrites();
   const undo = async (period: string, ...flags: readonly string[]) => {
     const { exit, out, err } = await backup.undo(period, '--namespace', 'a', ...flags);
@@ -103,6 +107,21 @@ describe('S39: an encrypted object', () => {
     );
     expect(await undo('10..11', '--yes')).toMatchObject({ exit: 0 });
     expect(written).toEqual({ [namespace]: active, [claim]: bound, [secret]: bound });
+  });
+
+  test('that a scale-down may have given up keeps the StatefulSet from scaling up', async () => {
+    const [key, claim] = [
+      '/registry/statefulsets/a/a',
+      '/registry/persistentvolumeclaims/a/data-a-0',
+    ];
+    const volumeClaimTemplates = [{ metadata: { name: 'data' } }];
+    const set = (replicas: number) => objectOf({ spec: { volumeClaimTemplates, replicas } });
+    const changes = { 1: change(key, set(0)), 2: change(claim, encrypted('owned by its pod')) };
+    const { undo, written } = await clusterAfter({ [key]: set(1), [claim]: bound }, changes);
+    expect((await undo('10..11', '--yes')).text).toContain('a period that includes it');
+    expect(written).toEqual({});
+    expect(await undo('10..12', '--yes')).toMatchObject({ exit: 0 });
+    expect(Object.keys(written).sort()).toEqual([claim, key]);
   });
 
   test('of another kind keeps its last write, with a warning', async () => {
