@@ -4,7 +4,7 @@ const file = 'test/unit/cluster/restore-keys/dangerous-writes.test.ts';
 const ofUndo = 'test/unit/cluster/restore-keys/undo.test.ts';
 const ofSweeps = 'test/unit/cluster/restore-keys/cancel-sweeps.test.ts';
 const ofObjects = 'test/unit/cluster/restore-keys/existing-objects.test.ts';
-const ofDeletions = 'test/unit/cli/undo/deletions.heavy.mocks.test.ts';
+const ofDeletions = 'test/unit/cluster/restore-keys/find-deletions.test.ts';
 
 export const undoGuards: readonly Guard[] = [
   {
@@ -242,10 +242,10 @@ export const undoGuards: readonly Guard[] = [
     rule: 'S39',
     guard: 'a second undo of a namespace waits for the last pass',
     prevents: 'It succeeds, and the namespace then loses its finalizer.',
-    file: 'src/cli/snapshot/apply-keys.ts',
-    find: 'isWritten(row) || isStillSwept(row, options)',
-    without: 'isWritten(row)',
-    caughtBy: { file: ofDeletions, test: 'waits for the last pass' },
+    file: 'src/cluster/restore-keys/cancel-sweeps.ts',
+    find: 'attempts === 0 && isStillSwept(one, options)',
+    without: 'attempts < 0 && isStillSwept(one, options)',
+    caughtBy: { file: ofSweeps, test: 'is waited for by a second run' },
   },
   {
     id: 'S39-hidden-mark',
@@ -253,9 +253,9 @@ export const undoGuards: readonly Guard[] = [
     guard: 'an encrypted write in a namespace that is being emptied is a mark',
     prevents: 'The undo succeeds, and Kubernetes then deletes a claim.',
     file: 'src/cluster/restore-keys/undo/find-deletions.ts',
-    find: 'isHidden && isMark && continues',
-    without: 'isHidden && !isMark && continues',
-    caughtBy: { file: ofDeletions, test: 'loses the mark from the deletion' },
+    find: 'this.hiddenMarks.add(revision);',
+    without: '',
+    caughtBy: { file: ofDeletions, test: 'is a mark while its namespace' },
   },
   {
     id: 'S39-edit-during-deletion',
@@ -265,7 +265,7 @@ export const undoGuards: readonly Guard[] = [
     file: 'src/cluster/restore-keys/plan-keys.ts',
     find: '!options.overwrite && options.outcomes?.get(key)?.withEdits',
     without: 'options.overwrite && options.outcomes?.get(key)?.withEdits',
-    caughtBy: { file: ofDeletions, test: 'stays if it was made during' },
+    caughtBy: { file: ofObjects, test: 'keeps an edit from meanwhile' },
   },
   {
     id: 'S39-claim-lost-race',
@@ -285,7 +285,7 @@ export const undoGuards: readonly Guard[] = [
     file: 'src/cluster/restore-keys/check-dependents.ts',
     find: 'unclear.push(name);',
     without: ';',
-    caughtBy: { file: ofDeletions, test: 'may have given up' },
+    caughtBy: { file: ofObjects, test: 'was written after the edit' },
   },
   {
     id: 'S39-encrypted-new-claim',

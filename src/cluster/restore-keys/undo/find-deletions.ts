@@ -1,4 +1,7 @@
-import type { StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
+import type {
+  StoredEvent,
+  StoredRevision,
+} from '../../../../machines/backup/change-log-segments.ts';
 import type { PointInTime } from '../../../../machines/backup/point-in-time.ts';
 import { isEncrypted } from '../../../adapters/kubernetes/decode.ts';
 import { inspectValue } from '../../../adapters/kubernetes/object-summary.ts';
@@ -20,15 +23,6 @@ import { afterRevision, timelineChanges } from './timeline-changes.ts';
 /** How long Kubernetes is expected to take for the next step of a deletion. */
 const reactionMs = 10 * 60_000;
 
-export interface Deletions {
-  /** The revision at which the deletion of each object began. An encrypted one has all its steps. */
-  readonly steps: Map<string, readonly number[]>;
-  /** The revisions of encrypted writes that are marked for deletion. */
-  readonly hiddenMarks: Set<number>;
-  /** Objects whose last write may be such a mark, if they are encrypted. */
-  readonly mayBeMarked: Set<string>;
-}
-
 /** The first revision of a mistake, the time of its last write, and the keys that it deleted. */
 interface Span {
   readonly first: number;
@@ -36,72 +30,99 @@ interface Span {
   readonly deleted: readonly string[];
 }
 
-export function noDeletions(): Deletions {
-  return { steps: new Map(), hiddenMarks: new Set(), mayBeMarked: new Set() };
+/** Finds the deletions of objects during a mistake and after it. */
+export async function findDeletions(span: Span, root: string, context: SearchContext) {
+  const deletions = new Deletions(span, root);
+  for await (const step of timelineChanges(await lookBack(span.first, context), context)) {
+    // An earlier version may be in the gap.
+    if (step.kind === 'gap' ? step.to >= span.first : deletions.haveEnded(step.change)) break;
+    if (step.kind === 'gap') deletions.interrupt();
+    else await deletions.add(step.change);
+  }
+  return deletions;
 }
 
 /**
- * Finds the deletions of objects during a mistake and after it. An encrypted value hides its mark.
- * A write counts as one if its namespace or definition is being emptied, or if it is the last of a
+ * Collects deletions from revisions, which it takes in order. An encrypted value hides its mark. A
+ * write counts as one if its namespace or definition is being emptied, or if it is the last of a
  * claim or a volume, which always have a finalizer. S39: any other may be a good edit, which stays.
  */
-export async function findDeletions(
-  { first, endMs, deleted }: Span,
-  root: string,
-  context: SearchContext,
-): Promise<Deletions> {
-  const found = noDeletions();
-  const { steps, hiddenMarks, mayBeMarked } = found;
-  /** The namespaces and definitions of the mistake, and whether each is marked now. */
-  const swept = new Map(deleted.filter(isSwept).map((key) => [key, false]));
-  const lastEncrypted = new Map<string, number>();
-  let sweptAtMs = -Infinity;
-  for await (const step of timelineChanges(await lookBack(first, context), context)) {
-    if (step.kind === 'gap') {
-      // An earlier version may be in the gap.
-      if (step.to >= first) break;
-      lastEncrypted.clear();
-      continue;
-    }
-    const { revision, seen, events } = step.change;
-    const isEmptying = [...swept.values()].includes(true);
-    if (!isEmptying && seen.toMs > Math.max(endMs, sweptAtMs) + reactionMs) break;
+export class Deletions {
+  /** The revision at which the deletion of each object began. An encrypted one can have more. */
+  readonly steps = new Map<string, readonly number[]>();
+  /** The revisions of encrypted writes that are marked for deletion. */
+  readonly hiddenMarks = new Set<number>();
+  /** Objects whose last write may be such a mark, if they are encrypted. */
+  readonly mayBeMarked = new Set<string>();
+  readonly #span: Span;
+  readonly #root: string;
+  /** The namespaces and definitions that the mistake deleted, and whether each is marked now. */
+  readonly #swept: Map<string, boolean>;
+  /** The last time at which one of them was seen being emptied. */
+  #sweptAtMs = -Infinity;
+  readonly #lastEncrypted = new Map<string, number>();
+
+  constructor(span: Span, root: string) {
+    this.#span = span;
+    this.#root = root;
+    this.#swept = new Map(span.deleted.filter(isSwept).map((key) => [key, false]));
+  }
+
+  haveEnded({ seen }: StoredRevision): boolean {
+    if (seen.toMs <= Math.max(this.#span.endMs, this.#sweptAtMs) + reactionMs) return false;
+    return ![...this.#swept.values()].includes(true);
+  }
+
+  /** Call this at a gap in the change log. */
+  interrupt(): void {
+    this.#lastEncrypted.clear();
+  }
+
+  async add({ revision, seen, events }: Omit<StoredRevision, 'leases'>): Promise<void> {
+    // The API server writes one key at a time.
+    const isAlone = events.length === 1;
     for (const event of events) {
       const key = latin1Of(event.key);
-      const object = parseObjectKey(key, root);
+      const object = parseObjectKey(key, this.#root);
       if (object === null) continue;
-      const previous = lastEncrypted.get(key);
-      // The API server writes one key at a time.
-      const isHidden = events.length === 1 && isEncryptedUpdate(event);
-      if (isHidden) lastEncrypted.set(key, revision);
-      else lastEncrypted.delete(key);
-      if (revision < first) continue;
-      const containers = containersOf(object, root).filter((one) => swept.has(one));
-      const isRoutine = isRoutineKey(key, root);
-      const isDeleted = (!isRoutine || event.kind === 'delete') && (await begins(key, event, root));
-      if (swept.has(key) ? isDeleted || swept.get(key) : isDeleted && containers.length > 0)
-        sweptAtMs = seen.toMs;
-      if (swept.has(key)) swept.set(key, isDeleted && event.kind === 'put');
+      const previous = this.#lastEncrypted.get(key);
+      const isHidden = isAlone && isEncryptedUpdate(event);
+      if (isHidden) this.#lastEncrypted.set(key, revision);
+      else this.#lastEncrypted.delete(key);
+      const isRoutine = isRoutineKey(key, this.#root);
+      if (revision < this.#span.first || (isRoutine && event.kind === 'put')) continue;
+      const isDeleted = await begins(key, event, this.#root);
+      const containers = containersOf(object, this.#root).filter((one) => this.#swept.has(one));
+      if (this.#swept.get(key) || (isDeleted && containers.length > 0)) this.#sweptAtMs = seen.toMs;
+      if (this.#swept.has(key)) this.#swept.set(key, isDeleted && event.kind === 'put');
       if (isRoutine) continue;
-      const [earlier, isProtected] = [steps.get(key), isBoundByUid(object.resource)];
-      const isInLastPass = containers.length > 0 && seen.toMs <= sweptAtMs + undoRules.sweep.passMs;
-      const isMark =
-        containers.some((one) => swept.get(one)) || (isInLastPass && isProtected && !earlier);
-      const continues = earlier === undefined || earlier.at(-1) === previous;
-      if (isHidden && isMark && continues) {
-        steps.set(key, [...(earlier ?? []), revision]);
-        hiddenMarks.add(revision);
+      const [earlier, isProtected] = [this.steps.get(key), isBoundByUid(object.resource)];
+      if (isHidden) {
+        const isInLastPass =
+          containers.length > 0 && seen.toMs <= this.#sweptAtMs + undoRules.sweep.passMs;
+        const isMark =
+          containers.some((one) => this.#swept.get(one)) ||
+          (isInLastPass && isProtected && !earlier);
+        if (isMark && (earlier === undefined || earlier.at(-1) === previous))
+          this.#addMark(key, revision);
+      } else if (isDeleted && earlier === undefined) {
+        const mayFollowMark = event.kind === 'delete' && isAlone;
+        if (mayFollowMark && isProtected && previous !== undefined) this.#addMark(key, previous);
+        else if (mayFollowMark && (isProtected || previous !== undefined))
+          this.mayBeMarked.add(key);
+        this.#addStep(key, revision);
       }
-      if (!isDeleted || earlier !== undefined) continue;
-      steps.set(key, [revision]);
-      if (event.kind !== 'delete' || events.length > 1) continue;
-      if (isProtected && previous !== undefined) {
-        steps.set(key, [previous, revision]);
-        hiddenMarks.add(previous);
-      } else if (isProtected || previous !== undefined) mayBeMarked.add(key);
     }
   }
-  return found;
+
+  #addMark(key: string, revision: number): void {
+    this.hiddenMarks.add(revision);
+    this.#addStep(key, revision);
+  }
+
+  #addStep(key: string, revision: number): void {
+    this.steps.set(key, [...(this.steps.get(key) ?? []), revision]);
+  }
 }
 
 function isEncryptedUpdate(event: StoredEvent): boolean {

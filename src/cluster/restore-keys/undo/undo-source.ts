@@ -17,7 +17,7 @@ import { printableKey, type Selector, selectorOf } from '../selector.ts';
 import type { StoredValue } from '../stored-values.ts';
 import { deletedByHelm, effectsOfEdits, volumeKeyOf, withDependents } from './dependents.ts';
 import type { BackupEnd, Mistake } from './find-actions.ts';
-import { findDeletions, noDeletions } from './find-deletions.ts';
+import { Deletions, findDeletions } from './find-deletions.ts';
 import { isDeletion } from './group-actions.ts';
 import { type KeyHistory, readKeyHistories, readValuesBefore } from './key-histories.ts';
 import { findLastPass } from './last-pass.ts';
@@ -67,7 +67,9 @@ export async function readUndoSource(
   }
   const hasObjects = writes.some(({ key }) => parseObjectKey(key, root) !== null);
   const span = { first, endMs, deleted: writes.filter(isDeletion).map(({ key }) => key) };
-  const deletions = hasObjects ? await findDeletions(span, root, context) : noDeletions();
+  const deletions = hasObjects
+    ? await findDeletions(span, root, context)
+    : new Deletions(span, root);
   const { steps: written, hiddenMarks, mayBeMarked } = deletions;
   for (const [key, revisions] of own) {
     // The deletion of a Pod or a claim can begin with a write that looks routine.

@@ -156,6 +156,18 @@ describe('S39: the undo of an edit', () => {
   });
 });
 
+test('S39: a cancelled deletion keeps an edit from meanwhile, unless it is overwritten', async () => {
+  const [old, marked] = [deployment('good'), deployment('good', 4, { deletionTimestamp: 'then' })];
+  const withEdits = await storedOf(encode({ [web]: deployment('good', 4) })[0]![1]);
+  const outcome = { ...(await outcomeOf(web, old, marked)), withEdits };
+  const outcomes = new Map([[`/registry/${web}`, outcome]]);
+  for (const overwrite of [false, true]) {
+    const { cluster, write } = await undo(web, [old, marked], { outcomes, overwrite });
+    await write();
+    expect(liveObject(cluster, web).spec.replicas).toBe(overwrite ? 1 : 4);
+  }
+});
+
 describe('S39: an object that was replaced', () => {
   const versions = [deployment('good'), deployment('bad', 1, { uid: 'new' })] as const;
   const stored = { 'replicasets/shop/old': ownedBy(web) };
@@ -242,6 +254,20 @@ describe('S39: a StatefulSet whose claims were deleted', () => {
       expect((await undo(db, [set(1), set(0)], { live })).reason).toBe('dependent-missing');
     expect((await undo(db, [set(1), set(0)], { force: true })).reason).toBe('overwrite');
     expect((await undo(db, [set(1), set(0)], { live: { [claim]: {} } })).reason).toBe('overwrite');
+  });
+
+  test('is refused if an encrypted one was written after the edit', async () => {
+    for (const [storedAt, reason] of [
+      [1, 'dependent-missing'],
+      [2, 'overwrite'],
+    ] as const) {
+      const outcome = { ...(await outcomeOf(db, set(1), set(0))), storedAt };
+      const more = {
+        outcomes: new Map([[`/registry/${db}`, outcome]]),
+        live: { [claim]: encrypted },
+      };
+      expect((await undo(db, [set(1), set(0)], more)).reason).toBe(reason);
+    }
   });
 
   test('follows them, although it owns them, and is not written if they are not', async () => {
