@@ -72,13 +72,15 @@ export class CatchUpAdvice {
     const index = await this.#indexAfterTransfer(signal).catch(() => null);
     const missed = (index ?? fromIndex) - fromIndex;
     if (missed <= etcdDefaultEntries || missed > maxMissedEntries) return;
-    const name = minorNumber(version) < 6 ? `experimental-${setting}` : setting;
+    const trimsAtSnapshots = minorNumber(version) < 6;
+    const name = trimsAtSnapshots ? `experimental-${setting}` : setting;
     const value = Math.ceil((2 * missed) / roundedToEntries) * roundedToEntries;
     const warning =
       `this member missed about ${missed} Raft entries while it restarted, so the leader had to ` +
       say`send its whole database. To keep more entries, run "${{ action: 'etcd-flag-command', name, value }}". ` +
       `Check the memory first: each member then holds its last ${value} writes, which is ` +
-      `${value / 1_000} MB at 1 kB each, and ${value / 1_000} GB at 1 MB each`;
+      `${value / 1_000} MB at 1 kB each, and ${value / 1_000} GB at 1 MB each` +
+      (trimsAtSnapshots ? '. etcd 3.5 holds up to --snapshot-count writes more' : '');
     this.#shown = { warning, untilMs: clock.nowMs() + shownForMs };
     log.warn(`${warning.replace(/^this/, 'This')}.`);
   }

@@ -41,7 +41,7 @@ const flagsByMinors: readonly (readonly [first: number, last: number, flags: str
     experimental-enable-lease-checkpoint! experimental-enable-lease-checkpoint-persist!
     experimental-compaction-batch-limit experimental-compaction-sleep-interval~
     experimental-watch-progress-notify-interval~ experimental-warning-apply-duration~
-    experimental-peer-skip-client-san-verification! experimental-snapshot-catchup-entries^`,
+    experimental-peer-skip-client-san-verification!`,
   ],
   [
     5,
@@ -52,7 +52,7 @@ const flagsByMinors: readonly (readonly [first: number, last: number, flags: str
     experimental-distributed-tracing-instance-id experimental-distributed-tracing-sampling-rate
     experimental-downgrade-check-time~ experimental-memory-mlock!
     experimental-txn-mode-write-with-shared-buffer!
-    experimental-bootstrap-defrag-threshold-megabytes`,
+    experimental-bootstrap-defrag-threshold-megabytes experimental-snapshot-catchup-entries^`,
   ],
   [
     5,

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { MemberStatus } from '../../../../machines/facts.ts';
+import { knownFlags } from '../../../../src/adapters/etcd/flags/known-flags.ts';
 import { CatchUpAdvice } from '../../../../src/cluster/local-member/catch-up-advice.ts';
 import { VirtualClock } from '../../../support/virtual-clock.ts';
 
@@ -38,6 +39,7 @@ test.each([
   const { advice, clock } = await restart({ version });
   expect(advice.warnings().join()).toContain(`"e2d cluster set --etcd ${flag}=30000"`);
   expect(advice.warnings().join()).toContain('30 GB at 1 MB each');
+  expect(advice.warnings().join().includes('--snapshot-count')).toBe(version === '3.5.14');
   await clock.run(3_600_000);
   expect(advice.warnings()).toEqual([]);
 });
@@ -52,4 +54,9 @@ test.each<[string, Partial<typeof slowRestart>]>([
   ['has it under its earlier name', { flag: 'experimental-snapshot-catchup-entries' }],
 ])('nothing is suggested for a member that %s', async (_, changes) => {
   expect((await restart(changes)).advice.warnings()).toEqual([]);
+});
+
+test('no release of etcd 3.4 has the setting', () => {
+  const has = (version: string) => knownFlags(version).has('experimental-snapshot-catchup-entries');
+  expect(['3.4.23', '3.5.14'].map(has)).toEqual([false, true]);
 });
