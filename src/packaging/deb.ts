@@ -46,7 +46,7 @@ function controlFile({ version, description, engines }: PackageMetadata): string
     Maintainer: maintainer(),
     Section: 'database',
     Priority: 'optional',
-    Depends: `nodejs (${engines.node.replace('>=', '>= ')}), passwd`,
+    Depends: `nodejs (>= ${/[\d.]+/.exec(engines.node)?.[0]}), passwd`,
     Recommends: 'ca-certificates',
     Description: `${description}\n Each machine runs one e2d, which manages one etcd.`,
   };

@@ -103,6 +103,13 @@ describe('all packages', () => {
     },
   );
 
+  test('need a Node.js that has zlib.crc32', () => {
+    const allows = (version: string) =>
+      semver.satisfies(version, readPackageMetadata().engines.node);
+    const versions = ['20.19.0', '21.7.3', '22.1.0', '22.2.0', '26.0.0'];
+    expect(versions.filter(allows)).toEqual(['20.19.0', '22.2.0', '26.0.0']);
+  });
+
   test.each(['.', '.github/site'])('in %s are not tied to a registry', (directory) => {
     const tied = lockedPackages(directory).filter(({ resolved }) => resolved !== undefined);
     expect(tied.map(({ path }) => path)).toEqual([]);
