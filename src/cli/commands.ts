@@ -80,7 +80,7 @@ export const commands: readonly Command[] = [
   configCheckCommand,
   {
     words: ['status'],
-    summary: 'show the status of a node and its cluster',
+    summary: 'show the status of a node and its cluster, or of e2d backup',
     flags: {
       ...nodeSelectionFlags,
       ...remoteFlags,

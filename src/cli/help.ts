@@ -15,18 +15,30 @@ const sharedHeadings = ['Backup store', 'Backup keys', 'Connection to etcd', 'Re
 const featured: Readonly<Record<string, readonly string[]>> = {
   'For any etcd, including one that you already have': [
     'backup',
+    'status',
     'undo',
     'snapshot',
     'usage',
     'adopt',
   ],
-  'For a cluster that e2d runs': ['run', 'status', 'cluster', 'restore', 'recover'],
+  'For a cluster that e2d runs': ['run', 'cluster', 'restore', 'recover'],
 };
 
 /** A featured group has no summary of its own, unlike a command. */
 const groupSummaries: Readonly<Record<string, string>> = {
   snapshot: 'list, test and export backups, and get deleted keys back',
   cluster: 'resize, upgrade or configure the cluster',
+};
+
+/** What the help of a group says before it lists the commands. */
+const groupIntroductions: Readonly<Record<string, readonly string[]>> = {
+  snapshot: [
+    'These commands list, test and export backups. Three of them get data back:',
+    '  get           writes a snapshot file, for etcdutl. It changes no cluster.',
+    '  restore       builds the data directory of one stopped member.',
+    '  restore-keys  writes chosen keys back into the running cluster.',
+    'To take back a mistake, run "e2d undo". To roll back a cluster, run "e2d restore".',
+  ],
 };
 
 /** The commands or command groups of each topic, as in `e2d help keys`. */
@@ -75,10 +87,10 @@ export function commandsAbout(topic: string, commands: readonly Command[]): read
 }
 
 /** Renders help for a command group or topic, such as `e2d help snapshot`, with examples. */
-export function overview(commands: readonly Command[]): string {
+export function overview(name: string, commands: readonly Command[]): string {
   const width = Math.max(...commands.map(({ words }) => words.join(' ').length));
   return text([
-    purpose,
+    ...(groupIntroductions[name] ?? [purpose]),
     '',
     'Usage: e2d COMMAND [OPTIONS]',
     '',

@@ -158,7 +158,7 @@ async function showHelp(words: readonly string[], terminal: Terminal): Promise<n
   const group = commands.filter((one) => plain.every((word, index) => one.words[index] === word));
   const found = group.length === 0 ? help.commandsAbout(plain.join(' '), commands) : group;
   if (found.length === 0) throw unknownCommandError(plain);
-  terminal.out(help.overview(found));
+  terminal.out(help.overview(plain.join(' '), found));
   return 0;
 }
 

@@ -37,6 +37,7 @@ describe('help', () => {
     for (const { words, summary } of family)
       expect(out).toContain(`  ${words.join(' ').padEnd(width)}  ${summary}`);
     expect(out).not.toContain('playground');
+    expect(out).toMatch(/^These commands .*\n {2}get .*\n {2}restore .*\n {2}restore-keys /);
   });
 
   test('of a topic lists the commands of all its families', async () => {
