@@ -1,9 +1,11 @@
 import { observerDescriptions } from '../../../machines/effects.ts';
 import type {
   InspectedActor,
+  InspectedDecision,
   InspectReport,
   RecordingReport,
 } from '../../../machines/inspect-report.ts';
+import { decidedTo } from '../../../machines/node/current-decision.ts';
 import { releasedId } from '../../../machines/renamed-states.ts';
 import { actorEndOf } from '../../../machines/runtime/actor-end.ts';
 import { ownReasonOf, type Reason } from '../../../machines/runtime/reason.ts';
@@ -71,7 +73,6 @@ export class Inspection {
   report({ status, timers, recording, restoreProgress, since = 0 }: InspectInputs): InspectReport {
     const snapshot = this.#snapshot;
     if (snapshot === null) throw new Error('the node has not started yet');
-    const { decision } = snapshot.context;
     const nowMs = this.#clock.nowMs();
     return {
       node: status.node,
@@ -82,7 +83,7 @@ export class Inspection {
       charts: this.#charts.charts(snapshot, nowMs),
       active: this.#charts.activeStates(nowMs),
       path: status.node.path,
-      decision: decision && inspectedDecision(decision),
+      decision: currentDecisionOf(snapshot),
       waitingFor: status.waitingFor,
       timers: timers.map(({ id, leftMs }) => ({
         id,
@@ -132,4 +133,14 @@ export class Inspection {
       reason,
     }));
   }
+}
+
+/** The reason for a restore says what will be discarded, which misleads once it is over. */
+export function currentDecisionOf(snapshot: NodeSnapshot): InspectedDecision | null {
+  const { context } = snapshot;
+  if (context.decision === null) return null;
+  const decision = inspectedDecision(context.decision);
+  const hasRestored =
+    decidedTo(context, 'restore-from-snapshot') && snapshot.matches({ active: 'running' });
+  return hasRestored ? { ...decision, reason: 'the restore has finished on this node' } : decision;
 }

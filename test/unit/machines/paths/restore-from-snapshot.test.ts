@@ -5,6 +5,7 @@ import { type PlanStep, planStep, proposalOf } from '../../../../machines/lifecy
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import type { NodeEvent } from '../../../../machines/node/events.ts';
 import type { NodeSettings } from '../../../../machines/node/settings.ts';
+import { currentDecisionOf } from '../../../../src/node/reports/inspect.ts';
 import { waitingFor } from '../../../../src/node/reports/waiting-for.ts';
 import { acknowledgedRollbackRun, plan as boundPlan } from '../../../support/bound-to-go-back.ts';
 import { identity, member, peer, settings, status, statuses } from '../../../support/builders.ts';
@@ -138,6 +139,13 @@ describe('the coordinator of a restore', () => {
       initialCluster: 'a=http://a:2380,b=http://b:2380,c=http://c:2380',
       clusterToken: plan.id,
     });
+  });
+
+  test('is shown as finished once etcd runs, and not before', () => {
+    const run = installing();
+    expect(currentDecisionOf(run.snapshot)?.reason).toBe(run.context.decision?.reason);
+    run.done('installSnapshot', { movedTo: null }).done('launchEtcd', { pid: 7 }).send(probed());
+    expect(currentDecisionOf(run.snapshot)?.reason).toBe('the restore has finished on this node');
   });
 
   test('never lets etcd create a new cluster, in case the restored data has been lost', () => {
