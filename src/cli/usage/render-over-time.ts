@@ -21,8 +21,8 @@ const gapReasons: Readonly<Record<Gap['reason'], string>> = {
   'after-last-backup': 'after the newest backup',
 };
 
-/** Returns the lines of `e2d usage --since`. */
-export function renderOverTime(usage: UsageOverTime): string[] {
+/** Returns the lines of `e2d usage --since`. The page draws its own chart. */
+export function renderOverTime(usage: UsageOverTime, { hasChart = true } = {}): string[] {
   const { total, kinds, groups, busiestKeys, timeline } = usage;
   const gaps = usage.gaps.filter((gap) => total === null || !isUsualDelay(gap));
   const heading = `Writes from ${describeTimes(usage)}`;
@@ -35,7 +35,7 @@ export function renderOverTime(usage: UsageOverTime): string[] {
   return [
     heading,
     `Total:    ${describeTotal(total)}${gaps.some(hidesWrites) ? ' (gaps not counted)' : ''}`,
-    ...timelineLines(timeline),
+    ...timelineLines(timeline).slice(hasChart ? 0 : 1),
     ...gapLines(gaps),
     ...writerLines(total),
     ...section(

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
+import { capitalize } from '../../../machines/phrases.ts';
 import { sanitizeLines } from '../../base/errors/sanitize.ts';
 import { defaultQuotaBytes } from '../../cluster/usage/advise.ts';
 import type { UsageOverTime } from '../../cluster/usage/over-time/types.ts';
@@ -119,17 +120,28 @@ function renderWrites(overTime: UsageOverTime | undefined): string[] {
       tag('p', 'With continuous backup, add --since 24h to see the writes and their writers.'),
     ];
   }
+  const [summary = '', ...tables] = renderOverTime(overTime, { hasChart: false })
+    .join('\n')
+    .split('\n\n');
   return [
     '<div id="timeline" role="img" aria-label="Writes over time, in UTC"></div>',
-    tag('pre', renderOverTime(overTime).join('\n')),
+    tag('pre', summary),
+    ...(tables.length > 0
+      ? [folded('Busiest writers and keys', tag('pre', tables.join('\n\n')))]
+      : []),
   ];
+}
+
+function folded(title: string, html: string): string {
+  return `<details>${tag('summary', title)}${html}</details>`;
 }
 
 function renderTable({ header, rows }: Section): string {
   const rowOf = (name: string, cells: readonly string[]) =>
     `<tr>${cells.map((cell) => tag(name, cell)).join('')}</tr>`;
   const lines = [rowOf('th', header), ...rows.map((row) => rowOf('td', row))];
-  return `<table>${lines.join('\n')}</table>`;
+  const title = capitalize(header.at(-1)?.toLowerCase() ?? '');
+  return folded(title, `<table>${lines.join('\n')}</table>`);
 }
 
 /** Without `<`, no key can end the script element. */

@@ -56,6 +56,11 @@ async function open({ skip }: TestContext): Promise<Page> {
   return page;
 }
 
+async function unfold(page: Page): Promise<void> {
+  for (const summary of await page.locator('summary').all()) await summary.click();
+  await page.evaluate('scrollTo(0, 0)');
+}
+
 async function pointAt(page: Page, text: string): Promise<[x: number, y: number]> {
   const label = page.locator('#treemap svg text', { hasText: text }).first();
   const { x = 0, y = 0, height = 0 } = (await label.boundingBox()) ?? {};
@@ -68,6 +73,8 @@ test('the treemap can be clicked into, keys stay text, and there are no values',
   expect(readFileSync(file, 'utf8')).not.toContain('secret-value');
   const page = await open(context);
   expect(await readText(page, 'header.good')).toMatch(/has enough space\s+Under 1% of the quota/);
+  expect(await page.locator('table:visible').count()).toBe(0);
+  await unfold(page);
   expect(await readText(page, 'table')).toContain(`/app/${markup}/</script>`);
   expect(await page.locator('#treemap').textContent()).toContain('escaped:/%FF%1B/');
 
@@ -105,7 +112,9 @@ test('the timeline shows a gap as a gap, and writers as text', async (context) =
   await (await preparePage(file))({ ...(await usageOf('--etcd-endpoints', url())), overTime });
   const page = await open(context);
   expect(await page.locator('#timeline').textContent()).toContain('Gap');
+  await unfold(page);
   expect(await readText(page, 'pre')).toContain(markup);
+  expect(await readText(page, 'pre')).not.toContain('Timeline:');
   const tooltipAt = async (x: number) => {
     await page.locator('#timeline').hover({ position: { x, y: 150 } });
     return readText(page, '#timeline .tooltip');
