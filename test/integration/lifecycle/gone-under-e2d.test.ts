@@ -12,6 +12,7 @@ import { TestCluster } from '../../support/cluster.ts';
 import { expectNothingLost } from '../../support/cluster-assertions.ts';
 import { etcdToolPath, fill } from '../../support/keyspace.ts';
 import { type FileTestStore, fileTestStore } from '../../support/shelf.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { expectSameKeys, fillAndSnapshot, newLineage } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -94,6 +95,10 @@ test('S14: a deleted database is reported while etcd runs, and the advice brings
   rmSync(database);
   await adviceOf(damaged, `${damaged.name} cannot start again`);
   const advice = await adviceOf(other, `${damaged.name} cannot start again`);
+  // Some versions of etcd cannot send a snapshot now, and others read the file that they have open.
+  const output = ['--output', join(temporaryDirectory('saved'), 'snapshot.db')];
+  const saved = await damaged.run('snapshot', 'save', ...output);
+  expect(saved.stdout + saved.stderr).toMatch(/Saved the snapshot|cannot read its file member/);
   await until('the database exists', async () => {
     await callE2d(...advice, '--yes', '--data-dir', other.dataDir);
     return existsSync(database);

@@ -50,7 +50,7 @@ export class SnapshotDecoder {
     return this.#expect === 'prefix' && this.#prefixLeft === prefixBytes;
   }
 
-  /** @throws EtcdError `unexpected-answer` if the bytes are malformed. */
+  /** @throws EtcdError `unexpected-answer` if the bytes are malformed, or etcd sends no data. */
   push(chunk: Uint8Array): void {
     let at = 0;
     while (at < chunk.length) {
@@ -138,6 +138,7 @@ export class SnapshotDecoder {
   #endMessageWhenDone(): void {
     if (this.#messageLeft > 0) return;
     if (this.#expect !== 'tag' || this.#valueBytes > 0) throw malformed();
+    if (this.#blobBytes === 0 && this.#remainingBytes > 0) throw unreadable();
     this.#expect = 'prefix';
     this.#prefixLeft = prefixBytes;
     this.#databaseBytes ??= this.#remainingBytes + this.#blobBytes;
@@ -146,4 +147,13 @@ export class SnapshotDecoder {
 
 function malformed(): EtcdError {
   return new EtcdError('unexpected-answer', 'etcd sent a malformed snapshot message.');
+}
+
+/** If it cannot open its database file, etcd 3.5.16 sends empty messages forever. */
+function unreadable(): EtcdError {
+  return new EtcdError(
+    'unexpected-answer',
+    'etcd sends no snapshot data, because it cannot read its file member/snap/db. If that file ' +
+      'was deleted, do not stop etcd. Defragment the member, which writes the file again.',
+  );
 }

@@ -16,7 +16,10 @@ function decode(bytes: Uint8Array, sizes: readonly number[] = [bytes.length]) {
 }
 
 const messages = fc.array(
-  fc.record({ blob: fc.uint8Array({ maxLength: 400 }), remaining: fc.nat(2 ** 31 - 1) }),
+  fc.record({
+    blob: fc.uint8Array({ minLength: 1, maxLength: 400 }),
+    remaining: fc.nat(2 ** 31 - 1),
+  }),
   { minLength: 1, maxLength: 6 },
 );
 
@@ -54,6 +57,12 @@ describe('the snapshot message decoder', () => {
   ])('refuses %s', (_, hex) => {
     const refusal = expect.objectContaining({ code: 'unexpected-answer' });
     expect(() => decode(Buffer.from(hex, 'hex'))).toThrow(refusal);
+  });
+
+  test('refuses an empty message before the end, which etcd would repeat forever', () => {
+    const blob = Buffer.alloc(0);
+    expect(() => decode(snapshotMessage({ blob, remaining: 4_096 }))).toThrow('member/snap/db');
+    expect(decode(snapshotMessage({ blob, remaining: 0 })).decoder.betweenMessages).toBe(true);
   });
 
   test('throws only its own error for any input', () => {
