@@ -40,7 +40,11 @@ export interface ComparisonDeps extends Bounds {
   readonly onUnreadable: (error: unknown) => null;
 }
 
-type Context = ComparisonDeps & { readonly backup: BackupReader };
+interface Context extends ComparisonDeps {
+  readonly backup: BackupReader;
+  /** Downloads the new snapshot at the first call. Null if it is unreadable. */
+  readonly currentKeys: () => Promise<CurrentKeys | null>;
+}
 
 const maxReplacedClusters = 16;
 /** A snapshot's time is rounded down to the second. */
@@ -58,7 +62,9 @@ export async function compareWithEarlier(
 ): Promise<SuccessionVerdict> {
   const { snapshots: store, signal } = deps;
   const backup = await BackupReader.open(store, { signal });
-  const context = { ...deps, backup };
+  let current: Promise<CurrentKeys | null> | undefined;
+  const currentKeys = () => (current ??= readCurrent(first.entry, deps).catch(deps.onUnreadable));
+  const context = { ...deps, backup, currentKeys };
   const [last, ...alongside] = await earlierLineages(first.entry.record, backup, { store, signal });
   if (last === undefined) return { succession: {}, isOtherCluster: false };
   const comparison = await compareWith(last, first, context);
@@ -101,7 +107,7 @@ async function compareWith(
       data: last.revision > 1 ? 'kept' : 'empty',
     };
   context.onDownload(earlier.name);
-  const current = await readCurrent(entry, context).catch(context.onUnreadable);
+  const current = await context.currentKeys();
   const compared: EarlierBackup[] = [];
   for (const cluster of open) compared.push(await compareKeys(cluster, current, context));
   const ofLast = await compareKeys(last, current, context);
@@ -164,9 +170,9 @@ function replacedBy(
   return replacedClusters.length > 0 ? { replacedClusters } : {};
 }
 
-async function readCurrent(entry: E2dEntry, context: Context): Promise<CurrentKeys> {
+async function readCurrent(entry: E2dEntry, deps: ComparisonDeps): Promise<CurrentKeys> {
   const current = new CurrentKeys();
-  await context.readVersions(entry, context, (revision, event) => current.add(revision, event));
+  await deps.readVersions(entry, deps, (revision, event) => current.add(revision, event));
   return current;
 }
 
