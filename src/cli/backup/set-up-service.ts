@@ -1,8 +1,9 @@
-import { execFile } from 'node:child_process';
+import { type ExecFileException, execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { chmod, chown, mkdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { backupService, environmentFileOf } from '../../base/config/backup-service.ts';
 import { formatEnvironmentFile } from '../../base/config/environment-file.ts';
 import { loadOptions } from '../../base/config/load-options.ts';
@@ -68,6 +69,8 @@ export function setUpService(
       throw refused(`The e2d-backup service is already set up in ${envFile}.`, remedy);
     }
     const variables = await variablesOf(invocation, settings);
+    const store = parseStoreUrl(settings.snapshots.url);
+    if (store.kind === 'file') await requireWritable(store.path, service.user, gid);
     const keyFile = join(configDir, 'backup.key');
     const needsKey =
       !settings.snapshots.encryptionKeyFile && !settings.snapshots.isEncryptionTurnedOff;
@@ -92,14 +95,13 @@ export function setUpService(
         await file.chmod(0o640);
       });
     await writeFileAtomically(envFile, formatEnvironmentFile(variables));
-    const store = parseStoreUrl(settings.snapshots.url);
     const lines = [
       `Saved these settings in ${envFile}: ${Object.keys(variables).join(', ')}.`,
       ...(keyVariable in variables
         ? [`You cannot restore without ${keyFile}. Keep a copy on another machine.`]
         : []),
-      ...(store.kind === 'file'
-        ? [`Make sure that the user ${service.user} can write to ${store.path}.`]
+      ...(store.kind === 'file' && !`${store.path}/`.startsWith('/mnt/backup/')
+        ? [`Add ${store.path} to ReadWritePaths with "systemctl edit e2d-backup".`]
         : []),
       'Start the backup with "systemctl enable --now e2d-backup".',
     ];
@@ -116,6 +118,24 @@ async function groupOf(user: string): Promise<number> {
     },
   );
   return Number(stdout);
+}
+
+/** Root can write anywhere, so the service's user must try. Only `test` exits with 1. */
+async function requireWritable(directory: string, user: string, gid: number): Promise<void> {
+  const test = ['-d', directory, '-a', '-w', directory, '-a', '-x', directory];
+  const asUser = ['--reuid', user, '--regid', String(gid), '--init-groups', 'test'];
+  const [program, args] =
+    process.getuid?.() === 0 ? ['setpriv', [...asUser, ...test]] : ['test', test];
+  const isDenied = await promisify(execFile)(program, args, { timeout: 30_000 }).then(
+    () => false,
+    (error: ExecFileException) => error.code === 1,
+  );
+  if (!isDenied) return;
+  throw refused(
+    `The user ${user} cannot write to the directory ${directory}.`,
+    `Check that its disk is mounted, and run "install -d -o ${user} ${shellQuote(directory)}". ` +
+      'The user must also be able to enter the directories above it.',
+  );
 }
 
 async function variablesOf(

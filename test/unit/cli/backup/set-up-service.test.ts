@@ -1,4 +1,13 @@
-import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parseEnvironmentFile } from '../../../../src/base/config/environment-file.ts';
@@ -12,7 +21,11 @@ function machine() {
   const at = (name: string) => join(directory, name);
   mkdirSync(at('store'));
   const flags = ['--etcd-endpoints=a.test', `--snapshot-backup-url=file://${at('store')}`];
-  return { at, setUp: (...more: string[]) => setUpServiceIn(at('etc'), [...flags, ...more]) };
+  return {
+    at,
+    flags,
+    setUp: (...more: string[]) => setUpServiceIn(at('etc'), [...flags, ...more]),
+  };
 }
 
 test('the service gets the options, and private copies of their files', async () => {
@@ -59,4 +72,13 @@ test('no key is created if encryption is turned off', async () => {
   const { at, setUp } = machine();
   await setUp('--snapshot-encryption=false');
   expect(readdirSync(at('etc'))).toEqual(['env']);
+});
+
+test("a directory that the service's user cannot write to is refused", async () => {
+  const { at, flags } = machine();
+  const setUp = () => setUpServiceIn(at('etc'), flags, process.getuid?.() ? undefined : 'nobody');
+  chmodSync(at('.'), 0o755);
+  chmodSync(at('store'), 0o555);
+  await expect(setUp()).rejects.toThrow(`cannot write to the directory ${at('store')}`);
+  expect(existsSync(at('etc'))).toBe(false);
 });
