@@ -86,7 +86,7 @@ import {
   ownCrashWarnings,
   slowDiskWait,
 } from './causes.ts';
-import { degradedMemberWarnings } from './degraded-members.ts';
+import { degradedMemberWarnings, otherPeerUrlWarning } from './degraded-members.ts';
 import { foreignNodesWarning } from './foreign-nodes-warning.ts';
 import { failsHandshake } from './health.ts';
 import { describeNextStep, isStuck, type NextStepInputs } from './next-step.ts';
@@ -607,7 +607,10 @@ function urgentWarnings({ context }: NodeSnapshot, inputs: StatusInputs): readon
     ...warningsOfKind('database', [corruptWarning(context)]),
     ...warningsOfKind('etcd-version', [writesBlockedWarning(context)]),
     ...warningsOfKind('split-brain', [rivalWarning(context)]),
-    ...warningsOfKind('membership', degradedMemberWarnings(context)),
+    ...warningsOfKind('membership', [
+      ...degradedMemberWarnings(context),
+      otherPeerUrlWarning(context),
+    ]),
     ...warningsOfKind('disk', [olderCopyWarning(context)]),
     ...warningsOfKind('backup-store', [storeWarning(context)]),
     ...warningsOfKind('tls-migration', [tlsMigrationBlocker(context)]),
