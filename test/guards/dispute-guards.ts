@@ -280,6 +280,16 @@ export const disputeGuards: readonly Guard[] = [
     },
   },
   {
+    id: 'S34-signed-for-readers',
+    rule: 'S34',
+    guard: 'a reader with only a decryption key also ignores an unsigned confirmation',
+    prevents: 'A forged confirmation makes a command restore a disputed history.',
+    file: 'src/cluster/backup/listing/read-catalogue.ts',
+    find: 'opensNewest(this.#readKeys, listed)',
+    without: 'false',
+    caughtBy: { file: 'test/unit/cli/snapshot/confirmations.test.ts', test: 'has signed count' },
+  },
+  {
     id: 'S38-signed-markers',
     rule: 'S38',
     guard: 'with encryption, a verdict or a confirmation needs the key',

@@ -46,7 +46,7 @@ export async function openSnapshots(
   const signers = hasEncryptionKey({ config }) ? keys : [];
   return {
     config,
-    catalogue: new Catalogue(store, identityVerifierFor?.(store.objects.place), signers),
+    catalogue: new Catalogue(store, identityVerifierFor?.(store.objects.place), signers, keys),
     keys,
     encryptionKey,
     close: () => store.objects.close(),

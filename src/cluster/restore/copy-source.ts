@@ -130,7 +130,7 @@ export class CopySource {
       const store = await (this.#past?.reopen() ?? open(config.url, config.store));
       this.#past = store.past;
       const close = () => store.objects.close();
-      const catalogue = new Catalogue(asSource(store));
+      const catalogue = new Catalogue(asSource(store), undefined, [], keys);
       return await work({ config, catalogue, keys, encryptionKey: null, close }).finally(close);
     } catch (error) {
       signal.throwIfAborted();

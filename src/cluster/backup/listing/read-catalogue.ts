@@ -65,7 +65,7 @@ import {
 } from './member-records.ts';
 import { ObjectReader, type ReadResult } from './object-reader.ts';
 import { listedShutdown } from './shutdown-log.ts';
-import { trustedMarkers } from './signed-markers.ts';
+import { opensNewest, trustedMarkers } from './signed-markers.ts';
 import { restoreTestSchema, snapshotRecordSchema } from './snapshot-record.ts';
 import { STORE_MARKER_FILE, type StoreMarker, storeMarkerSchema } from './store-marker.ts';
 
@@ -172,6 +172,7 @@ export class Catalogue {
   readonly #storeMarkers: ObjectReader<StoreMarker>;
   readonly #verifyIdentity: VerifyStoreIdentity;
   readonly #signers: readonly SnapshotKey[];
+  readonly #readKeys: readonly SnapshotKey[];
   readonly #cachedListing: CachedObjectListing;
   /** The marker at the last check. Undefined before the first check, and after a rejection. */
   #acceptedMark: Listing['mark'] | undefined;
@@ -179,13 +180,16 @@ export class Catalogue {
   /**
    * Listings, and writes to a directory, fail if `verifyIdentity` rejects the backup store. With
    * `signers`, listings leave out the verdicts and confirmations that none of them has signed.
+   * `readKeys` do the same while one of them opens the newest snapshot.
    */
   constructor(
     store: OpenStore,
     verifyIdentity?: VerifyStoreIdentity,
     signers: readonly SnapshotKey[] = [],
+    readKeys: readonly SnapshotKey[] = [],
   ) {
     this.#signers = signers;
+    this.#readKeys = readKeys;
     const check = (bounds: Bounds) => this.#requireSameStore(bounds);
     this.store =
       store.canBeUnmounted && verifyIdentity !== undefined
@@ -224,7 +228,9 @@ export class Catalogue {
       (directory, workerSignal) => this.#readDirectory(directory, { signal: workerSignal }),
       { atMost: READ_CONCURRENCY, signal },
     );
-    const markers = trustedMarkers(objects, this.#signers);
+    const listed = readings.flatMap(({ entry }) => entry ?? []);
+    const signers = opensNewest(this.#readKeys, listed) ? this.#readKeys : this.#signers;
+    const markers = trustedMarkers(objects, signers);
     const entries = readings.flatMap(({ entry }) =>
       entry ? [withoutAcceptedLosses(withSettlement(entry, markers), markers)] : [],
     );

@@ -1,4 +1,6 @@
 import { createHmac } from 'node:crypto';
+import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
+import { isE2dEntry, takenAtMs } from '../../../../machines/backup/snapshot-order.ts';
 import { createMarker } from '../../../adapters/object-stores/create-marker.ts';
 import type { Bounds, ObjectStore } from '../../../adapters/object-stores/object-store.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
@@ -31,6 +33,13 @@ export function trustedMarkers(
     return keys.length === 0 || keys.some((key) => signed(name, key) === object.key) ? name : [];
   });
   return [...new Set(names)];
+}
+
+/** Whoever encrypts the newest snapshot signs its markers, so a reader with that key can insist. */
+export function opensNewest(keys: readonly SnapshotKey[], entries: readonly SnapshotEntry[]) {
+  if (keys.length === 0) return false;
+  const [newest] = entries.filter(isE2dEntry).toSorted((a, b) => takenAtMs(b) - takenAtMs(a));
+  return keys.some(({ id }) => id === newest?.record.encryptionKeyId);
 }
 
 function signed(name: string, key: SnapshotKey): string {

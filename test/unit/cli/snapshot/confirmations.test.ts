@@ -83,8 +83,10 @@ test('S34, S38: with encryption, only markers that the key has signed count', as
   const key = { kind: 'key-file', path: keyFile } as const;
   const node = await openSnapshots({ ...snapshots, encryptionKeyFile: key, readKeyFiles: [key] });
   onTestFinished(() => node.close());
-  const counted = async () => {
-    const { entries, verdicts, retiredKeys } = await node.catalogue.list({ signal });
+  const reader = await openSnapshots({ ...snapshots, readKeyFiles: [key] });
+  onTestFinished(() => reader.close());
+  const counted = async ({ catalogue } = node) => {
+    const { entries, verdicts, retiredKeys } = await catalogue.list({ signal });
     return [!openDispute(entries, 'oak'), verdicts !== undefined, retiredKeys !== undefined];
   };
   const verdict = { clusterId: 'c1', memberId: 'b', number: 1, isDamaged: true };
@@ -98,6 +100,7 @@ test('S34, S38: with encryption, only markers that the key has signed count', as
     await writeFile(path, '{}');
   }
   expect(await counted()).toEqual([false, false, false]);
+  expect(await counted(reader)).toEqual([false, false, false]);
 
   const verify = ['snapshot', 'verify', '--snapshot-backup-url', `file://${store}`];
   for (const args of [
@@ -109,4 +112,5 @@ test('S34, S38: with encryption, only markers that the key has signed count', as
   }
   await new MemberVerdicts(async () => node).record(['b'], { ...verdict, signal });
   expect(await counted()).toEqual([true, true, true]);
+  expect(await counted(reader)).toEqual([true, true, true]);
 });
