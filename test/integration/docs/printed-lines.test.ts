@@ -246,7 +246,7 @@ sleep 1000 & echo $! > "$folder/cke.pid"`;
 describe.skipIf(partitionBlocker() !== null)(
   'the commands in the docs, run on an isolated machine',
   () => {
-    test('the tutorial starts three nodes, replaces a lost disk and restores a key', async () => {
+    test('the tutorial starts three nodes, replaces a lost disk, undoes and rolls back', async () => {
       const output = await run([
         // Unlike the machine's shell function, the alias starts a process, like an installed e2d.
         'shopt -s expand_aliases',
@@ -260,16 +260,23 @@ describe.skipIf(partitionBlocker() !== null)(
         printed('docs/tutorial.md: Lose a disk'),
         printed('docs/tutorial.md: Back up'),
         // A busy machine may need longer than the fixed pause.
-        printed('docs/tutorial.md: Delete a key').replace(
+        printed('docs/tutorial.md: Undo a mistake').replace(
           'sleep 10',
-          'until e2d snapshot get-key greeting --at "$revision" > /dev/null; do sleep 1; done',
+          'until e2d undo --prefix greeting | grep deleted > /dev/null; do sleep 1; done',
         ),
-        printed('docs/tutorial.md: Restore').replace('e2d restore', 'typed restore'),
-        printed('docs/tutorial.md: Restore, 2'),
+        printed('docs/tutorial.md: Undo a mistake, 2'),
+        printed('docs/tutorial.md: Roll back')
+          .replace(
+            'sleep 10',
+            'until e2d snapshot get-key greeting --at "$revision" > /dev/null; do sleep 1; done',
+          )
+          .replace('e2d restore', 'typed restore'),
+        printed('docs/tutorial.md: Roll back, 2'),
         printed('docs/tutorial.md: Clean up'),
       ]);
       expect(output).toContain('healthy (3 of 3 voters healthy)');
       expect(output).toContain('All 3 members agree');
+      expect(output).toMatch(/^greeting\nhello$/m);
       expect(output).toMatch(/^greeting\ngoodbye\n$/m);
     });
 

@@ -162,6 +162,7 @@ async function deleteAndRestoreNamespace(): Promise<void> {
     'kubectl -n shop get cm/settings secret/login deploy/web -o jsonpath={..uid}{..data}';
   const before = await sh(objects);
   await sh('kubectl delete namespace shop');
+  await eventually(`${block('Undo a mistake').trim()} | grep shop`);
   await sh(confirming(block('Restore a deleted namespace'), 'restore'));
   expect(await sh(objects)).toBe(before);
   await eventually('kubectl -n shop wait pods --all --for condition=Ready');
