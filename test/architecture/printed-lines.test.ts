@@ -62,7 +62,7 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/install.md: Debian and Ubuntu, 2': 'test/integration/packaging starts the service',
   'docs/install.md: Docker': 'needs Docker and a network',
   'docs/development/building.md: Build the image': 'needs Docker and a network',
-  'docs/install.md: Install e2d': 'test/integration/packaging/npm-package.test.ts does the same',
+  'docs/install.md: Install e2d': 'installs packages; npm-package.test.ts builds from a git URL',
   'docs/install.md: Single binary': 'npm run release:rehearse does the same on loopback',
   'docs/install.md: Verify a download': 'needs a release on GitHub',
   'docs/kubernetes.md: Follow the runbooks in a pod': 'needs a container runtime',

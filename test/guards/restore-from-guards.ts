@@ -44,8 +44,8 @@ export const restoreFromGuards: readonly Guard[] = [
     guard: 'the source of a copy is opened without the means to write',
     prevents: 'A copy changes the backups of its original.',
     file: 'src/cluster/restore/copy-source.ts',
-    find: 'new Catalogue(asSource(store))',
-    without: 'new Catalogue(store)',
+    find: 'new Catalogue(asSource(store),',
+    without: 'new Catalogue(store,',
     caughtBy: {
       file: 'test/unit/cluster/restore/copy-source.heavy.test.ts',
       test: 'S33: nothing can be written to the source',
