@@ -18,9 +18,10 @@ test.each([
 });
 
 test('each known risk is one row of the manual', () => {
-  const page = readFileSync(new URL('../../../../docs/limits.md', import.meta.url), 'utf8');
-  const rows = page.slice(page.indexOf('## Known risks')).split('\n');
-  const isOneRow = (start: string) =>
-    rows.filter((row) => row.startsWith(`| ${start}`)).length === 1;
+  const read = (page: string) =>
+    readFileSync(new URL(`../../../../docs/${page}.md`, import.meta.url), 'utf8');
+  const [, defects = ''] = read('limits').split('## Known defects');
+  const rows = (read('reference/known-risks') + defects).split('\n');
+  const isOneRow = (start: string) => rows.filter((row) => row.includes(`| ${start}`)).length === 1;
   expect(Object.values(knownRiskRows).filter((start) => !isOneRow(start))).toEqual([]);
 });
