@@ -62,3 +62,22 @@ export function hasUnappliedWrites(status: MemberStatus, statuses: Statuses): bo
   if (status.learner || status.raftAppliedIndex >= status.raftIndex) return false;
   return Object.values(statuses).some(({ revision }) => revision > status.revision);
 }
+
+/** A member reads its revision and its applied index one after the other, so one probe is not enough. */
+export const lowerRevisionProbes = 3;
+
+/**
+ * S38: tells whether a member lacks more revisions than its lag explains, which is the sign of
+ * skipped writes. An entry raises the revision by at most one. The other member's applied index
+ * does not count, because it can stay old after a restart.
+ */
+export function hasLowerRevision(status: MemberStatus, all: readonly MemberStatus[]): boolean {
+  const lacks = ({ clusterId, revision, raftIndex }: MemberStatus) =>
+    clusterId === status.clusterId &&
+    revision - status.revision > Math.max(0, raftIndex - status.raftAppliedIndex);
+  return status.leaderId !== null && all.some(lacks);
+}
+
+export function lacksWrites(status: MemberStatus | undefined): boolean {
+  return (status?.lowerRevisionProbes ?? 0) >= lowerRevisionProbes;
+}

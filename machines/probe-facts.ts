@@ -25,6 +25,8 @@ export interface OwnProbe {
   readonly uploadsSnapshot?: true;
   /** S38: the backup has found this member's data damaged. */
   readonly isDamaged?: true;
+  /** S38: this learner is being compared with the backup, or has turned out to be damaged. */
+  readonly copyCheck?: 'pending' | 'damaged';
   /** The backup store shows that a restore test should already have run. */
   readonly restoreTestIsLate?: true;
   /** This node's latest snapshot, if a successful listing shows it missing or damaged. */

@@ -282,6 +282,8 @@ export interface MemberReport {
   readonly health: 'healthy' | 'degraded' | 'leaderless' | 'unhealthy' | 'unknown';
   /** Why it is `degraded`. A member that has been `behind` only briefly is still `healthy`. */
   readonly problem?: MemberProblem;
+  /** S38: it has a lower revision than another member at the same applied index. */
+  readonly lacksWrites?: true;
   /** Why its latest check failed. Absent if it answered, and in reports of earlier versions. */
   readonly failedCheck?: FailedCheck;
   /** How long it has been unreachable from this node. Null while it answers. */
@@ -435,8 +437,10 @@ export interface BackupHealthReport {
   readonly isUnknownTooLong?: true;
   /** No node has the encryption key, so the backup is unhealthy even without new writes (S34). */
   readonly lacksKey?: true;
-  /** S38: the names of the members whose data differs from the majority. Absent if none. */
+  /** S38: the names of the members whose data differs from the backup. Absent if none. */
   readonly damagedMembers?: readonly string[];
+  /** S38: too few other members match the backup to advise replacing them. */
+  readonly isDamageProvisional?: true;
   /** S38: the backup has two histories, and either may be the damaged one. */
   readonly isDisputed?: true;
   /** S34: this node encrypts with `keyId`, and lacks keys that no operator has retired. */

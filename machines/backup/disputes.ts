@@ -1,114 +1,129 @@
-/** S38: decides what it means if a member's data contradicts the backup. */
+/** S38: the one judge of members that differ. The backup is the witness, and members do not vote. */
 
 import type { MemberId } from '../facts.ts';
 import { quorumOf } from '../quorum.ts';
 import type { Contradiction } from './snapshot-record.ts';
 
-/** What one member has where the backup ends. */
-export interface Vote {
+/** What one member has where the backup ends. S1: a member that is unknown has no measurement. */
+export interface Measurement {
   readonly memberId: MemberId;
-  readonly agrees: boolean;
-  /** Null if the member does not have that revision. */
+  /** `behind`: it has caught up with Raft, and lacks that revision. */
+  readonly finding: 'intact' | 'differs' | 'behind' | 'malformed';
   readonly digest: string | null;
+  /** It has received a leader's database. This matters only if the backup is no witness. */
+  readonly mayBeCopy?: true;
 }
 
-/** S1: a member that could not be compared has no vote. */
-export interface Poll {
-  readonly voters: number;
-  readonly votes: readonly Vote[];
-  /** A voter that is not known to be damaged has no vote. */
-  readonly isIncomplete?: boolean;
+export interface Evidence {
+  readonly voters: readonly MemberId[];
+  /** The first is of the member to back up, if one has asked. */
+  readonly measurements: readonly Measurement[];
+  /** The members that have a lower revision than another at the same applied index. */
+  readonly lowerIds: readonly MemberId[];
+  /** Nothing in the backup vouches for its latest history, and no second member has agreed. */
+  readonly isUnconfirmed?: boolean;
+  /** The dispute that the backup is in. The measurements are then against its later history. */
+  readonly dispute?: (Contradiction & { readonly voters: readonly MemberId[] }) | undefined;
+  /** etcd has kept running since it last agreed with the backup. */
+  readonly isRevertRuledOut?: boolean;
+  /** etcd has made other changes than those that are stored. */
+  readonly hasOtherChanges?: boolean;
+  /** The members that were found damaged before. */
+  readonly damagedIds?: readonly MemberId[];
 }
 
-/** A single member cannot confirm its own data. */
-export function isMajority({ length }: readonly unknown[], voters: number): boolean {
-  return length >= Math.max(2, quorumOf(voters));
+export type Judgement =
+  /** No member that could be measured differs. */
+  | { readonly kind: 'intact' }
+  /** With `isProvisional`, only one voter is intact, and the backup may have followed its damage. */
+  | {
+      readonly kind: 'damaged';
+      readonly memberIds: readonly MemberId[];
+      readonly isProvisional: boolean;
+    }
+  /** A new history must start, from one of `sourceIds`. */
+  | ({ readonly kind: 'contradicted'; readonly sourceIds: readonly MemberId[] } & NewHistory)
+  /** The open dispute continues, or has ended in favor of its later history. */
+  | { readonly kind: 'disputed' | 'settled' };
+
+type NewHistory = Omit<Contradiction, 'snapshotId'>;
+
+export function judgeMembers(evidence: Evidence): Judgement {
+  const { voters, measurements, lowerIds, isUnconfirmed, dispute } = evidence;
+  const intact = measurements.filter(({ finding }) => finding === 'intact');
+  const differing = measurements.filter((one) => !intact.includes(one));
+  // A malformed database is no history that could be the right one.
+  const rivals = differing.filter(({ finding }) => finding !== 'malformed');
+  const hasMajority = isMajority(rivals, voters);
+  const sourceIds = idsOf(rivals.length > 0 ? rivals : differing);
+  const contradicted = { kind: 'contradicted', sourceIds, hasMajority } as const;
+  const newDispute = { ...contradicted, isRevert: false, isDisputed: true };
+  if (dispute !== undefined) {
+    const needsSource = intact.length === 0 && differing.length > 0;
+    return endOfDispute(evidence, dispute) ?? (needsSource ? newDispute : { kind: 'disputed' });
+  }
+  if (differing.length === 0) return { kind: 'intact' };
+  if (intact.length === 0) return { ...contradicted, ...judgeRevert(evidence) };
+  const mayHaveFollowedDamage =
+    intact.some(({ memberId }) => lowerIds.includes(memberId)) ||
+    (isUnconfirmed && intact.filter(({ mayBeCopy }) => !mayBeCopy).length < 2);
+  if (hasMajority || (rivals.length > 0 && mayHaveFollowedDamage)) return newDispute;
+  return { kind: 'damaged', memberIds: idsOf(differing), isProvisional: intact.length === 1 };
 }
 
-export function membersThatAgree({ votes }: Poll): readonly MemberId[] {
-  return votes.filter(({ agrees }) => agrees).map(({ memberId }) => memberId);
+/** No voter is intact. A dispute that only lacks answers is recorded as a possible revert. */
+function judgeRevert(evidence: Evidence): Omit<NewHistory, 'hasMajority'> {
+  const { voters, measurements, lowerIds, isRevertRuledOut, hasOtherChanges } = evidence;
+  const findings = measurements.map(({ finding }) => finding);
+  const [source] = measurements;
+  // Known damage explains the difference without a revert, also if it has spread.
+  const isExplained = measurements
+    .filter(({ memberId }) => evidence.damagedIds?.includes(memberId))
+    .some((one) => one === source || (one.digest !== null && one.digest === source?.digest));
+  if (isExplained || lowerIds.length > 0) return { isRevert: false, isDisputed: true };
+  if (findings.includes('behind')) return { isRevert: true, isDisputed: false };
+  const isAlone = measurements.length === 1;
+  const areAlike = new Set(measurements.map(({ digest }) => digest)).size === 1;
+  const showsHistory = isAlone ? hasOtherChanges === true : areAlike;
+  const isRevert = showsHistory && !isRevertRuledOut && !findings.includes('malformed');
+  // Several members may be copies of one damaged member, and the missing voter the only intact one.
+  return { isRevert, isDisputed: !(isRevert && (isAlone || findings.length >= voters.length)) };
 }
 
-export function majorityContradicts({ votes, voters }: Poll): boolean {
-  const against = votes.filter(({ agrees }) => !agrees);
-  return isMajority(against, voters);
+/** Only a dispute that began with missing answers can end by itself, and only through those voters. */
+function endOfDispute(
+  evidence: Evidence,
+  { voters, hasMajority, isRevert }: NonNullable<Evidence['dispute']>,
+): Judgement | null {
+  const measurements = evidence.measurements.filter(({ memberId }) => voters.includes(memberId));
+  const intact = measurements.filter(({ finding }) => finding === 'intact');
+  const { lowerIds, damagedIds = [] } = evidence;
+  // The others may have copied a damaged member, or share only its past.
+  const areAllAlike = intact.length === voters.length && lowerIds.length + damagedIds.length === 0;
+  if (areAllAlike && voters.length > 1 && (isRevert || !hasMajority)) return { kind: 'settled' };
+  const sourceIds = hasMajority ? [] : majorityAgainst({ ...evidence, voters, measurements });
+  if (sourceIds.length === 0) return null;
+  return { kind: 'contradicted', sourceIds, hasMajority: true, isRevert: false, isDisputed: false };
 }
 
 /**
- * Returns the members that both the backup and a majority contradict. If only one member has ever
- * vouched for the backup, agreeing with it does not count.
+ * Returns a majority without known copies that has the same other keys, or nobody. That counts only
+ * against a history which is no witness: a disputed one, or a snapshot that is not stored yet.
  */
-export function damagedIn(poll: Poll, open: Contradiction | undefined): readonly MemberId[] {
-  const { votes, voters } = poll;
-  const against = votes.filter(({ agrees }) => !agrees);
-  if (isMajority(membersThatAgree(poll), voters)) return against.map(({ memberId }) => memberId);
-  // A member without a digest may have reached the revision since it was asked.
-  const compared = against.filter(({ digest }) => digest !== null);
-  const alike = (vote: Vote) => compared.filter(({ digest }) => digest === vote.digest);
-  const majority = compared.map(alike).find((group) => isMajority(group, voters));
-  if (majority === undefined) return [];
-  const outvoted = compared.filter((vote) => !majority.includes(vote)).map((vote) => vote.memberId);
-  return open?.hasMajority === false ? [...outvoted, ...membersThatAgree(poll)] : outvoted;
-}
-
-/** A member that has become unreachable keeps its answer to the same question. */
-export function withEarlierVotes({ voters, votes }: Poll, earlier: Poll | null): Poll {
-  const isMissing = ({ memberId }: Vote) => !votes.some((vote) => vote.memberId === memberId);
-  return { voters, votes: [...votes, ...(earlier?.votes.filter(isMissing) ?? [])] };
-}
-
-/** A new member copies the leader's data, so known damage must not gain votes by spreading. */
-export function withoutCopies(
-  votes: readonly Vote[],
-  damaged: readonly MemberId[],
-): readonly Vote[] {
-  const wrong = votes.filter(({ memberId, agrees }) => !agrees && damaged.includes(memberId));
-  return votes.filter(
-    ({ digest }) => digest === null || !wrong.some((one) => one.digest === digest),
+export function majorityAgainst({ voters, measurements, lowerIds }: Evidence): readonly MemberId[] {
+  const against = measurements.filter(
+    ({ memberId, finding, mayBeCopy }) =>
+      finding === 'differs' && !mayBeCopy && !lowerIds.includes(memberId),
   );
+  const groups = against.map(({ digest }) => against.filter((one) => one.digest === digest));
+  return idsOf(groups.find((group) => isMajority(group, voters)) ?? []);
 }
 
-/**
- * Judges a snapshot by the votes of the other members, which say whether they have its keys. Two
- * disks do not fail in the same way, so one member that agrees is enough.
- */
-export function judgeByOthers({ votes, voters }: Poll): 'confirmed' | 'damaged' | 'disputed' {
-  if (votes.some(({ agrees }) => agrees)) return 'confirmed';
-  const alike = (vote: Vote) => votes.filter(({ digest }) => digest === vote.digest);
-  return votes.some((vote) => isMajority(alike(vote), voters)) ? 'damaged' : 'disputed';
+/** A single member is no majority, because it cannot confirm its own data. */
+function isMajority({ length }: readonly unknown[], voters: readonly MemberId[]): boolean {
+  return length >= Math.max(2, quorumOf(voters.length));
 }
 
-export interface RevertEvidence {
-  /** The member was seen at a lower position than the backup. */
-  readonly isBehind: boolean;
-  /** The cluster has kept running since it last agreed with the backup. */
-  readonly isRevertRuledOut: boolean;
-  readonly hasOtherChanges: boolean;
-}
-
-/** Judges the new history that a member starts, unless it is damaged. `open` is the last dispute. */
-export function judgeNewHistory(
-  poll: Poll,
-  { isBehind, isRevertRuledOut, hasOtherChanges }: RevertEvidence,
-  open: Contradiction | undefined,
-): Omit<Contradiction, 'snapshotId'> {
-  const hasMajority = majorityContradicts(poll);
-  const damaged = damagedIn(poll, open);
-  const isDefended = membersThatAgree(poll).some((id) => !damaged.includes(id));
-  const suggestsRevert = hasMajority && !isDefended ? open === undefined : hasOtherChanges;
-  const isRevert = isBehind || (suggestsRevert && !isRevertRuledOut);
-  // The majority may be copies of one damaged member, and the missing voter the only intact one.
-  const mayBeDefended = hasMajority && poll.isIncomplete === true && !isBehind;
-  const isUnproven = mayBeDefended || !(hasMajority || isRevert);
-  return { hasMajority, isRevert, isDisputed: isDefended || isUnproven };
-}
-
-/**
- * Tells whether all members now confirm a disputed history. Members that joined since it began have
- * only a copy of it, so they do not make a majority.
- */
-export function confirmsHistory(poll: Poll, votersThen: readonly MemberId[]): boolean {
-  const agreeing = membersThatAgree(poll);
-  const independent = agreeing.filter((id) => votersThen.includes(id));
-  return agreeing.length === poll.voters && isMajority(independent, votersThen.length);
+export function idsOf(members: readonly { readonly memberId: MemberId }[]): readonly MemberId[] {
+  return members.map(({ memberId }) => memberId);
 }

@@ -118,6 +118,8 @@ export interface SnapshotRecord extends Succession {
    */
   readonly ordinal: number;
   readonly contradiction?: Contradiction;
+  /** S38: nothing in the backup vouches for its keys, and no second member has confirmed them. */
+  readonly isUnconfirmed?: true;
   readonly members: readonly (Member & {
     /** The cloud instance id of its machine. */
     readonly machine?: string;

@@ -24,7 +24,7 @@ const decideAgain = {
 
 const neverServedMessage = 'etcd did not serve within five minutes of its start.';
 
-const dataDiffersMessage = 'this member’s data differs from that of most other members';
+const dataDiffersMessage = 'this member’s data differs from that of the intact members';
 
 export const etcdRegion = memberSetup.createStateConfig({
   description: 'Starts the etcd process, watches it, and restarts it with back-off.',
@@ -227,7 +227,7 @@ export const etcdRegion = memberSetup.createStateConfig({
       },
     },
     stoppingCorrupt: {
-      description: 'Stops etcd, because its data differs from that of most members.',
+      description: 'Stops etcd, because its data differs from that of the intact members.',
       tags: ['danger'],
       invoke: {
         id: 'endDifferingEtcd',

@@ -27,9 +27,13 @@ export function etcdFails(context: MemberContext): boolean {
   return context.probe !== null && !etcdServes(context);
 }
 
-/** Most members have different data, and etcd did not compare its data when it started (S2). */
+/**
+ * Most members have different data, and etcd did not compare its data when it started (S2). Or this
+ * is a learner, and it has copied damaged data (S38).
+ */
 export function ownDataDiffers({ probe, identity }: MemberContext): boolean {
-  const { dataVerdict, alarms = [] } = probe ?? {};
+  const { dataVerdict, copyCheck, alarms = [] } = probe ?? {};
+  if (copyCheck === 'damaged') return true;
   const isListed = dataVerdict?.kind === 'differing' && dataVerdict.names.includes(identity.name);
   return isListed && !isUndecided(dataVerdict) && !alarms.includes('corrupt');
 }

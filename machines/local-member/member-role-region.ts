@@ -1,5 +1,6 @@
 import { withError, withField, withOutput } from '../runtime/params.ts';
 import {
+  damagedLeaderRequest,
   highWaterMarkRequest,
   keptRecordRequest,
   meetPeersRequest,
@@ -178,7 +179,20 @@ export const memberRoleRegion = memberSetup.createStateConfig({
           meta: { rule: 'S25' },
         },
       },
-      always: { guard: 'isMisplaced', target: 'updatingPeerUrl', meta: { rule: 'S10' } },
+      always: [
+        { guard: 'isMisplaced', target: 'updatingPeerUrl', meta: { rule: 'S10' } },
+        { guard: 'leadsWithDamagedData', target: 'givingUpLeadership', meta: { rule: 'S38' } },
+      ],
+    },
+    givingUpLeadership: {
+      description: 'Transfers leadership, because this member’s data is damaged.',
+      invoke: {
+        id: 'giveUpLeadership',
+        src: 'handOverLeadership',
+        input: ({ context }) => damagedLeaderRequest(context),
+        onError: { actions: withError('send error.reported') },
+      },
+      after: { refusalRetry: { target: 'voter' } },
     },
     updatingPeerUrl: {
       description: 'Updates the peer URL of a member that has moved or was started by hand.',

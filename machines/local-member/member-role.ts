@@ -5,6 +5,7 @@ import { isOutdated } from '../lifecycle/cluster-record.ts';
 import { isBoundByRollback } from '../lifecycle/rollback.ts';
 import type { LineageParent } from '../lineage-facts.ts';
 import { changeRequest } from '../membership/change-inputs.ts';
+import { damagedInGossip, replaceDamagedLeader } from '../membership/damaged-leader.ts';
 import { message } from '../messages.ts';
 import { settledIdentity } from '../node/identities.ts';
 import type { OwnProbe } from '../probe-facts.ts';
@@ -12,8 +13,33 @@ import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { MemberContext, MemberUpdate } from './context.ts';
 import { hasLeaveOnExitRequest, ownStatus } from './status.ts';
 
-export function hasCaughtUp({ steadySinceMs, settings }: MemberContext, atMs: number): boolean {
+export function hasCaughtUp(
+  { steadySinceMs, settings, probe }: MemberContext,
+  atMs: number,
+): boolean {
+  // S38: its data is compared with the backup first.
+  if (probe?.copyCheck !== undefined) return false;
   return steadySinceMs !== null && atMs - steadySinceMs >= settings.learnerSteadyMs;
+}
+
+/** S38: a member that falls behind copies the leader's data. */
+export function leadsWithDamagedData(context: MemberContext): boolean {
+  const { probe, observation, peers } = context;
+  const own = ownStatus(context);
+  if (!probe?.isDamaged || observation === null || own?.leaderId !== own?.memberId) return false;
+  return (
+    replaceDamagedLeader({ ...observation, peers }, [own?.memberId ?? ''])?.kind === 'transfer'
+  );
+}
+
+export function damagedLeaderRequest({
+  observation,
+  peers,
+}: MemberContext): EffectInput<'handOverLeadership'> {
+  return {
+    passedBy: damagedInGossip(observation?.members ?? [], peers).map(({ id }) => id),
+    ...because('S38', 'this member’s data is damaged, and other members could copy it'),
+  };
 }
 
 /** The cluster record has a newer desired state than this node's identity. */

@@ -47,6 +47,7 @@ import {
   desiredStateHasChanged,
   growsFromOne,
   hasCaughtUp,
+  leadsWithDamagedData,
   markMemberRegistered,
   recordSettleError,
 } from './member-role.ts';
@@ -121,6 +122,7 @@ export const memberSetup = chartSetup({
     clusterIsForeign,
     restartIsAllowed,
     ownDataDiffers,
+    leadsWithDamagedData,
     exitIs,
     launchIsUnused,
     exitRefusesSettings,

@@ -1,4 +1,4 @@
-import type { Member, Peer } from '../facts.ts';
+import type { Member, MemberId, Peer } from '../facts.ts';
 import { isNodeOfMember, leaderStatus, memberName } from '../quorum.ts';
 import type { Refusal } from '../rules.ts';
 import type { ClusterEvidence } from './evidence.ts';
@@ -13,13 +13,12 @@ type LeaderChange =
  * S38: a new member copies the leader's data, so a damaged leader must first transfer leadership.
  * Returns null if the leader is not known to be damaged.
  */
-export function replaceDamagedLeader({
-  members,
-  statuses,
-  peers,
-}: Pick<ClusterEvidence, 'members' | 'statuses' | 'peers'>): LeaderChange | null {
+export function replaceDamagedLeader(
+  { members, statuses, peers }: Pick<ClusterEvidence, 'members' | 'statuses' | 'peers'>,
+  knownIds: readonly MemberId[] = [],
+): LeaderChange | null {
   const damaged = damagedInGossip(members, peers);
-  const intact = members.filter((member) => !damaged.includes(member));
+  const intact = members.filter((one) => !damaged.includes(one) && !knownIds.includes(one.id));
   const answering = leaderStatus(statuses)?.memberId;
   const leaderId = answering ?? followedLeader({ members, statuses });
   const leader = members.find(({ id }) => id === leaderId);

@@ -1,6 +1,7 @@
 import type { Guard } from './guard.ts';
 
 const file = 'test/unit/cluster/backup/disputes/arbiter.test.ts';
+const table = 'test/unit/machines/backup/disputes.test.ts';
 
 export const disputeGuards: readonly Guard[] = [
   {
@@ -34,10 +35,10 @@ export const disputeGuards: readonly Guard[] = [
     rule: 'S38',
     guard: 'a disputed history is no evidence against a member',
     prevents: 'The damage in the backup condemns the intact member.',
-    file: 'src/cluster/backup/disputes/outvoted-members.ts',
-    find: 'openDispute(entries, lineage) !== undefined',
+    file: 'machines/backup/disputes.ts',
+    find: 'dispute !== undefined',
     without: 'false',
-    caughtBy: { file, test: 'does not speak against' },
+    caughtBy: { file, test: 'a disputed history condemns nobody' },
   },
   {
     id: 'S38-missing-voter',
@@ -46,8 +47,8 @@ export const disputeGuards: readonly Guard[] = [
     prevents:
       'Two copies of a damaged database displace the backup while the intact member is down.',
     file: 'machines/backup/disputes.ts',
-    find: 'mayBeDefended || ',
-    without: '',
+    find: 'findings.length >= voters.length',
+    without: 'true',
     caughtBy: { file, test: 'a voter is missing' },
   },
   {
@@ -101,7 +102,7 @@ export const disputeGuards: readonly Guard[] = [
     rule: 'S38',
     guard: 'a malformed database is checked with the other members',
     prevents: 'A database that cannot be restored becomes the newest backup.',
-    file: 'src/cluster/backup/disputes/arbiter.ts',
+    file: 'src/cluster/backup/disputes/snapshot-judge.ts',
     find: 'problem instanceof InvalidDatabase',
     without: 'false',
     caughtBy: { file, test: 'is taken from another member' },
@@ -109,21 +110,21 @@ export const disputeGuards: readonly Guard[] = [
   {
     id: 'S38-spread',
     rule: 'S38',
-    guard: 'copies of a damaged member have no vote',
+    guard: 'known damage that has spread is no revert',
     prevents: 'Damage that has spread replaces the backup without a question.',
-    file: 'src/cluster/backup/disputes/arbiter.ts',
-    find: 'withoutCopies(votes, this.verdicts.damagedIn(seat))',
-    without: 'votes',
+    file: 'machines/backup/disputes.ts',
+    find: 'one.digest !== null && one.digest === source?.digest',
+    without: 'false',
     caughtBy: { file, test: 'have copied a damaged one' },
   },
   {
     id: 'S38-minority',
     rule: 'S38',
-    guard: 'a member that the majority outvotes starts no history',
+    guard: 'a damaged member starts no history',
     prevents: 'Damaged data becomes the newest backup.',
     file: 'src/cluster/backup/disputes/arbiter.ts',
-    find: '!damaged.includes(seat.memberId)',
-    without: 'true',
+    find: 'if (!isSource) throw',
+    without: 'if (false) throw',
     caughtBy: { file, test: 'is taken from another member' },
   },
   {
@@ -132,8 +133,8 @@ export const disputeGuards: readonly Guard[] = [
     guard: 'a snapshot that the backup cannot vouch for is compared with a second member',
     prevents: 'Damaged data becomes the newest backup after a revert or a compaction.',
     file: 'src/cluster/backup/disputes/snapshot-judge.ts',
-    find: 'member && needsSecondMember',
-    without: 'false',
+    find: 'isVouchedFor || ',
+    without: 'true || ',
     caughtBy: { file, test: 'a second member shows damage' },
   },
   {
@@ -141,10 +142,10 @@ export const disputeGuards: readonly Guard[] = [
     rule: 'S38',
     guard: 'agreement on the common past of two histories ends no dispute',
     prevents: 'Writes that a member still has are left out of a restore without a question.',
-    file: 'src/cluster/backup/disputes/review.ts',
-    find: 'end.verified.revision < earlierEnd',
-    without: 'false',
-    caughtBy: { file, test: 'a dispute lasts while a member has the writes' },
+    file: 'machines/backup/disputes.ts',
+    find: 'lowerIds.length + damagedIds.length === 0',
+    without: 'true',
+    caughtBy: { file: table, test: 'a dispute lasts while a member has writes' },
   },
   {
     id: 'S38-change-log',
@@ -169,7 +170,7 @@ export const disputeGuards: readonly Guard[] = [
   {
     id: 'S38-same-cluster',
     rule: 'S38',
-    guard: 'only members of this cluster have a vote',
+    guard: 'only members of this cluster are measured',
     prevents: 'Another cluster decides what is backed up.',
     file: 'src/cluster/backup/disputes/other-members.ts',
     find: 'clusterId !== seat.clusterId || ',
@@ -179,11 +180,11 @@ export const disputeGuards: readonly Guard[] = [
   {
     id: 'S38-defended',
     rule: 'S38',
-    guard: 'a member that agrees with the old history causes a dispute',
-    prevents: 'A restore silently drops a history that may be correct.',
+    guard: 'a majority against the backup causes a dispute',
+    prevents: 'A backup that has followed a damaged member condemns the intact ones.',
     file: 'machines/backup/disputes.ts',
-    find: 'isDisputed: isDefended || ',
-    without: 'isDisputed: ',
+    find: 'hasMajority || (rivals',
+    without: 'false || (rivals',
     caughtBy: { file, test: 'the majority contradicts' },
   },
   {
@@ -194,7 +195,7 @@ export const disputeGuards: readonly Guard[] = [
     file: 'machines/backup/disputes.ts',
     find: ' && !isRevertRuledOut',
     without: '',
-    caughtBy: { file, test: 'only the damaged member is left' },
+    caughtBy: { file, test: 'without other members' },
   },
   {
     id: 'S38-same-changes',
@@ -231,9 +232,9 @@ export const disputeGuards: readonly Guard[] = [
     rule: 'S38',
     guard: 'known damage is never taken for a revert',
     prevents: 'A cluster that shrinks to its damaged member gets a healthy backup.',
-    file: 'src/cluster/backup/disputes/snapshot-judge.ts',
-    find: 'hearing?.wasDamaged === true',
-    without: 'false',
+    file: 'machines/backup/disputes.ts',
+    find: 'one === source || ',
+    without: '',
     caughtBy: { file, test: 'only the damaged member is left' },
   },
   {
@@ -242,9 +243,9 @@ export const disputeGuards: readonly Guard[] = [
     guard: 'members that joined during a dispute do not settle it',
     prevents: 'Copies of damaged data confirm each other.',
     file: 'machines/backup/disputes.ts',
-    find: 'votersThen.includes(id)',
+    find: 'voters.includes(memberId)',
     without: 'true',
-    caughtBy: { file, test: 'copies do not confirm' },
+    caughtBy: { file: table, test: 'the voters' },
   },
   {
     id: 'S38-stopped',
@@ -298,5 +299,38 @@ export const disputeGuards: readonly Guard[] = [
     find: 'signed(name, key) === object.key',
     without: 'true',
     caughtBy: { file: 'test/unit/cli/snapshot/confirmations.test.ts', test: 'has signed count' },
+  },
+  {
+    id: 'S38-followed-lower',
+    rule: 'S38',
+    guard: 'a backup that has followed the lower revision condemns nobody',
+    prevents: 'A member that skipped writes gets the intact one replaced.',
+    file: 'machines/backup/disputes.ts',
+    find: 'intact.some(({ memberId }) => lowerIds.includes(memberId))',
+    without: 'false',
+    caughtBy: { file, test: 'has followed a member that skipped' },
+  },
+  {
+    id: 'S38-unconfirmed',
+    rule: 'S38',
+    guard: 'an unconfirmed history condemns nobody',
+    prevents: 'Damage in the first snapshot gets the intact member replaced.',
+    file: 'src/cluster/backup/snapshots/save-snapshot.ts',
+    find: '...(isUnconfirmed && { isUnconfirmed }),',
+    without: '',
+    caughtBy: { file, test: 'an unconfirmed history condemns nobody' },
+  },
+  {
+    id: 'S38-promotion',
+    rule: 'S38',
+    guard: 'a learner is promoted only after its comparison with the backup',
+    prevents: 'A copy of a damaged leader becomes a voter.',
+    file: 'machines/local-member/member-role.ts',
+    find: 'probe?.copyCheck !== undefined',
+    without: 'false',
+    caughtBy: {
+      file: 'test/unit/machines/node/machine.test.ts',
+      test: 'a learner waits for its comparison',
+    },
   },
 ];

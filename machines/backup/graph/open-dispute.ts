@@ -1,3 +1,5 @@
+import type { ClusterId } from '../../facts.ts';
+import { votersOf } from '../../quorum.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
 import type { Contradiction } from '../snapshot-record.ts';
@@ -40,6 +42,24 @@ export function openDispute(
   if (since === undefined || contradiction === undefined) return undefined;
   const before = snapshots.find(({ id }) => id === contradiction.snapshotId);
   return { ...contradiction, since, before };
+}
+
+/** A lineage, or the latest one of a cluster. */
+export type LineageOrCluster = string | { readonly clusterId: ClusterId };
+
+export function lineageNamed(entries: readonly SnapshotEntry[], name: LineageOrCluster): string {
+  if (typeof name === 'string') return name;
+  const ofCluster = entries.filter(isE2dEntry).find((e) => e.record.clusterId === name.clusterId);
+  return ofCluster?.record.lineage ?? '';
+}
+
+/** S38: returns the reasons why a lineage's latest history may be no witness. */
+export function standingOf(entries: readonly SnapshotEntry[], name: LineageOrCluster) {
+  const lineage = lineageNamed(entries, name);
+  const open = openDispute(entries, lineage);
+  const voters = votersOf(open?.since.record.members ?? []).map(({ id }) => id);
+  const isUnconfirmed = snapshotsOf(entries, lineage)[0]?.record.isUnconfirmed === true;
+  return { dispute: open && { ...open, voters }, isUnconfirmed };
 }
 
 /** S38: returns the snapshots that retention keeps for a dispute, each with the reason. */

@@ -19,7 +19,7 @@ export async function intactMember(
   const damaged = voters.filter((voter) => names.includes(memberName(voter))).map(({ id }) => id);
   const otherMembers = pooledMembers(endpoints);
   const arbiter = new Arbiter({ otherMembers, clock: systemClock, onProblem: warn });
-  await arbiter.verdicts.record(damaged, { clusterId, isDamaged: true, signal });
+  await arbiter.verdicts.record(damaged, 'damaged', { clusterId, signal });
   const intact = await arbiter
     .withIntactMember(own, signal, async (member) => member)
     .catch((error: unknown) => {

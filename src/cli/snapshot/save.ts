@@ -6,7 +6,6 @@ import { openDispute } from '../../../machines/backup/graph/open-dispute.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import { storedLineageState } from '../../../machines/backup/stored-lineage.ts';
 import type { Member } from '../../../machines/facts.ts';
-import { memberName } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import { readClusterRecord } from '../../adapters/etcd/e2d-keys/cluster-record.ts';
@@ -18,7 +17,7 @@ import { resolvePaths } from '../../base/config/paths.ts';
 import { parseStoreUrl } from '../../base/config/store-url.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { Arbiter } from '../../cluster/backup/disputes/arbiter.ts';
-import { damageWarning } from '../../cluster/backup/disputes/dispute-status.ts';
+import { damageWarnings } from '../../cluster/backup/disputes/dispute-status.ts';
 import { pooledMembers } from '../../cluster/backup/disputes/other-members.ts';
 import { requireSpaceForFile } from '../../cluster/backup/snapshots/disk-space.ts';
 import { snapshotSourceOf } from '../../cluster/backup/snapshots/member-snapshot-source.ts';
@@ -222,8 +221,8 @@ async function saveIntoStore(
     if (to !== undefined && record.contradiction?.isDisputed)
       onProblem('Add --snapshot-backup-url to that command, with the URL that you passed to --to.');
     if (openDispute(seen.entries, cluster.lineage) === undefined) {
-      for (const member of arbiter.verdicts.damagedAmong(record.clusterId ?? null, record.members))
-        onProblem(damageWarning(memberName(member)));
+      const damage = arbiter.verdicts.report(record.clusterId ?? null, record.members);
+      for (const warning of damageWarnings(damage)) onProblem(warning);
     }
     const tookMs = systemClock.nowMs() - startedMs;
     const { place } = snapshots.catalogue.store.objects;

@@ -144,18 +144,22 @@ export class BackupSource {
     const known = { failedUrl: previous?.endpoint.url, foreign: this.#others.found, ...cluster };
     this.#awaited = 'etcd';
     const { urls, log } = this.#deps;
-    const refusedUrls: string[] = [];
+    const { arbiter } = this.#deps.backup;
+    const refused: OpenSource[] = [];
     const refuse = (candidate: OpenSource) => {
-      // S38: the new lineage must get the data of the majority that has ended the last one.
-      const isOutvoted =
-        previous?.check?.doubt && this.#deps.backup.arbiter.wasOutvoted(candidate.status);
-      if (!isOutvoted && !this.#isDamaged(candidate)) return;
-      refusedUrls.push(candidate.endpoint.url);
+      if (!this.#isDamaged(candidate)) return;
+      refused.push(candidate);
       throw new DamagedMemberError(candidate.endpoint.url);
     };
-    const source = await open({ ...this.#deps, refuse }, known, signal).finally(() => {
-      this.#awaited = 'store';
-    });
+    const source = await open({ ...this.#deps, refuse }, known, signal)
+      .catch((error: unknown) => {
+        arbiter.noteChoice(refused[0]?.status.memberId ?? null);
+        throw error;
+      })
+      .finally(() => {
+        this.#awaited = 'store';
+      });
+    arbiter.noteChoice(null);
     const { endpoint, status, reading } = source;
     try {
       const listing = await this.#awaitStore(this.#listStore(signal));
@@ -171,12 +175,12 @@ export class BackupSource {
       const { lineage } = this.#begin(source, continued, series);
       this.#losses.note(listing.entries, lineage);
       if (!urls.includes(endpoint.url)) {
-        const damaged = refusedUrls.find((url) => urls.includes(url));
+        const damaged = refused.map((one) => one.endpoint.url).find((url) => urls.includes(url));
         log.warn(
           `No member in --etcd-endpoints is usable, so e2d uses the member at ${endpoint.url}. ` +
             (damaged === undefined
               ? 'If they were replaced, update the option.'
-              : `The data at ${damaged} differs from the majority (S38).`),
+              : `The data at ${damaged} is damaged or disputed (S38).`),
         );
       }
       await this.#updateResumePoint();

@@ -19,13 +19,13 @@ import type {
 import type { NodeEffects } from '../../../machines/effects.ts';
 import type { BootstrapPlan, Member } from '../../../machines/facts.ts';
 import type { ClusterAffiliation } from '../../../machines/lifecycle/foreign-nodes.ts';
-import type { BackupAnswer } from '../../../machines/membership/compare-data-hashes.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import type { ObjectStore } from '../../adapters/object-stores/object-store.ts';
 import type { LogOwner } from './change-log/continuous-backup.ts';
 import type { HistoryVerdict } from './digests/compare-history.ts';
 import type { LocalRuns } from './digests/local-runs.ts';
-import type { Sides } from './disputes/outvoted-members.ts';
+import type { Examination, ExaminationRequest } from './disputes/arbiter.ts';
+import type { Learner } from './disputes/copy-check.ts';
 import type { ScanOptions } from './snapshots/snapshot-scan.ts';
 
 /** A node's access to the backup store. Every method rejects if the backup store fails. */
@@ -42,8 +42,10 @@ export interface SnapshotManager {
   damagedAmong(members: readonly Member[], cluster: ClusterAffiliation): readonly Member[];
   /** S38: tells whether the latest listing shows a dispute, or one of these as damaged. */
   isContradicted(members: readonly Member[], cluster: ClusterAffiliation): boolean;
-  /** S38: compares members that a majority has outvoted with the backup. Rejects only if aborted. */
-  compareOutvoted(lineage: string, sides: Sides, signal: AbortSignal): Promise<BackupAnswer>;
+  /** S38: compares the voters with the backup, and judges them. */
+  examine(request: ExaminationRequest): Promise<Examination | null>;
+  /** S38: compares a learner with the backup before its promotion. Never rejects. */
+  isDamagedCopy(learner: Learner): Promise<boolean>;
   /** S35: records a requested restore before it serves. A failure is only logged (S19). */
   recordRollback(plan: BootstrapPlan, signal: AbortSignal): Promise<void>;
   /** S33: returns the alive records to write, according to the latest read of the backup store. */
@@ -132,7 +134,8 @@ export interface ReadOnlySnapshotHost {
     | 'restoreTestIsLate'
     | 'missingSnapshotId'
     | 'damagedAmong'
-    | 'compareOutvoted'
+    | 'examine'
+    | 'isDamagedCopy'
     | 'aliveRecordsDue'
     | 'scheduledAtMs'
     | 'read'

@@ -35,11 +35,11 @@ import {
   type HistoryVerdict,
 } from './digests/compare-history.ts';
 import { DigestReader, type DigestReaderDeps } from './digests/digest-reader.ts';
-import { Arbiter } from './disputes/arbiter.ts';
+import { Arbiter, type Examination, type ExaminationRequest } from './disputes/arbiter.ts';
+import { isDamagedCopy, type Learner } from './disputes/copy-check.ts';
 import { DisputeStatus } from './disputes/dispute-status.ts';
 import { isLeftBehind, MemberChoice } from './disputes/member-choice.ts';
 import type { OtherMembers } from './disputes/other-members.ts';
-import { compareOutvoted, type Sides } from './disputes/outvoted-members.ts';
 import { Review } from './disputes/review.ts';
 import { withEncryptionGuard } from './encryption-guard.ts';
 import type { SnapshotManager, SnapshotRequest } from './host.ts';
@@ -118,9 +118,12 @@ export class StoreManager implements SnapshotManager {
     this.#disputes = new DisputeStatus(arbiter.verdicts);
     this.#review = new Review({
       ...asking,
-      verdicts: arbiter.verdicts,
-      onOverruled: () => this.#members.restartLog(),
-      onSettled: () => this.#watch.readSoon(),
+      arbiter,
+      storeOtherHistory: async (signal) => {
+        const request = await this.#members.requestForOtherHistory(signal);
+        return request && this.take(request, signal);
+      },
+      onChanged: () => this.#watch.readSoon(),
     });
     const changes = new ContinuousBackup({ ...deps, files, reader, arbiter, open });
     const onTaken = (record: SnapshotRecord) => this.#recordNewest(record);
@@ -265,9 +268,13 @@ export class StoreManager implements SnapshotManager {
     return isDisputed || this.damagedAmong(members, cluster).length > 0;
   }
 
-  compareOutvoted(lineage: string, sides: Sides, signal: AbortSignal) {
+  examine(request: ExaminationRequest): Promise<Examination | null> {
+    return this.arbiter.examine(request);
+  }
+
+  isDamagedCopy(learner: Learner): Promise<boolean> {
     const deps = { ...this.#deps, open: () => this.open(), scan: this.#deps.environment?.scan };
-    return compareOutvoted(lineage, sides, { ...deps, signal });
+    return isDamagedCopy(learner, { ...deps, arbiter: this.arbiter });
   }
 
   aliveRecordsDue(): DueAliveRecords | null {

@@ -1,5 +1,6 @@
 import { defectOf, reportedTestOutcome } from '../../../machines/backup/defects.ts';
 import { snapshotsOf } from '../../../machines/backup/graph/graph.ts';
+import { openDispute } from '../../../machines/backup/graph/open-dispute.ts';
 import { snapshotsWithTests } from '../../../machines/backup/graph/series.ts';
 import {
   type E2dEntry,
@@ -310,6 +311,8 @@ export class StoreWatch {
     const lineage = await this.#deps.lineage();
     if (lineage === null) return;
     this.#noteOtherClusters(listing, lineage);
+    // S38: an operator may end the dispute at any moment.
+    if (openDispute(entries, lineage)) this.readSoon();
     if (expectedId !== null) this.#store.onReadByWriter?.(listing, lineage, signal);
     this.#noteRestoreTests(snapshotsWithTests(entries, lineage));
     const snapshots = snapshotsOf(entries, lineage);

@@ -1,7 +1,9 @@
 import type { NodeContext } from '../../../machines/context.ts';
 import { writesAreBlockedForRestore } from '../../../machines/defrag/quota.ts';
+import { lacksWrites } from '../../../machines/member-health.ts';
 import { type DataVerdict, isUndecided } from '../../../machines/membership/compare-data-hashes.ts';
 import { joinWithAnd } from '../../../machines/phrases.ts';
+import { memberName } from '../../../machines/quorum.ts';
 import { quotedCommand } from '../../../machines/suggested-command.ts';
 import { say } from '../../base/errors/say.ts';
 import { describePossibleCopies } from '../membership/compare-members.ts';
@@ -21,18 +23,29 @@ const backupFindings = {
  * periodically, but does not say which member is wrong. e2d compares all members, and an operator
  * decides.
  */
-export function corruptWarning({ probe }: Pick<NodeContext, 'probe'>): string | null {
+export function corruptWarning(context: Pick<NodeContext, 'probe' | 'observation'>): string | null {
+  const { probe } = context;
   if (probe === null) return null;
   const { dataVerdict } = probe;
   if (!probe.alarms.includes('corrupt')) {
     // e2d ran its own comparison, because etcd started while no other member was serving.
-    if (dataVerdict === undefined) return null;
+    if (dataVerdict === undefined) return skippedWritesWarning(context);
     const remedy = isUndecided(dataVerdict) ? `. ${manualRemedy}. ${seeRunbook}` : '';
     return `${describeVerdict(dataVerdict).whose}. etcd is still serving this data${remedy}`;
   }
   const { whose: finding, remedy } = describeVerdict(dataVerdict ?? { kind: 'unknown' });
   const impact = 'etcd rejects all writes, and reads may return wrong data';
   return `${finding} (etcd alarm: corrupt). ${impact}. ${remedy}`;
+}
+
+/** S38: this needs no backup, and no read of a database. */
+function skippedWritesWarning({ observation }: Pick<NodeContext, 'observation'>): string | null {
+  const lower = observation?.members.filter(({ id }) => lacksWrites(observation.statuses[id]));
+  if (!lower?.length) return null;
+  return (
+    `the revision of ${joinWithAnd(lower.map(memberName))} is lower than another member's at the ` +
+    'same Raft index, so writes may have been skipped (rule S38). Run "e2d etcd check" to see the keys'
+  );
 }
 
 /** Warns that client writes are blocked, which ends automatically. */

@@ -1,3 +1,4 @@
+import { idsOf } from '../../../machines/backup/disputes.ts';
 import { loadingMs } from '../../../machines/database-time.ts';
 import {
   type BackupAnswer,
@@ -8,6 +9,7 @@ import {
   withBackupAnswer,
 } from '../../../machines/membership/compare-data-hashes.ts';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
+import { memberName } from '../../../machines/quorum.ts';
 import type { SnapshotManager } from '../backup/host.ts';
 import type { DiskHost } from '../disk/host.ts';
 import { compareData, type DataComparison } from '../membership/compare-data.ts';
@@ -30,7 +32,7 @@ type ComparisonResources = Pick<
   'own' | 'endpoints' | 'clock' | 'etcd' | 'hasYetToCompare' | 'onHashing' | 'belonging'
 > & {
   readonly host: Pick<DiskHost, 'dispute'> & {
-    readonly snapshots: Pick<SnapshotManager, 'compareOutvoted'> | null;
+    readonly snapshots: Pick<SnapshotManager, 'examine'> | null;
   };
 };
 
@@ -143,7 +145,7 @@ async function runComparison(
 
 /** Returns null without a backup store, or if this node neither acts nor advises on the result. */
 async function askBackup(
-  { own, endpoints, host, belonging }: ComparisonResources,
+  { own, host, belonging }: ComparisonResources,
   {
     compared,
     probe,
@@ -151,17 +153,20 @@ async function askBackup(
   signal: AbortSignal,
 ): Promise<BackupAnswer | null> {
   if (host.snapshots === null || compared === null || compared === 'confirmed') return null;
-  const sides = sidesOf(compared.members);
-  const endpointsOf = (side: readonly MemberView[]) =>
-    side.flatMap(({ clientUrl }) => (clientUrl === null ? [] : [endpoints.at(clientUrl)]));
-  const outvoted = endpointsOf(sides.outvoted);
-  const isInMajority = sides.majority.some(({ clientUrl }) => clientUrl === own.url);
+  const { outvoted, majority } = sidesOf(compared.members);
+  const isInMajority = majority.some(({ clientUrl }) => clientUrl === own.url);
   if (outvoted.length === 0 || (isInMajority && !probe.alarms.includes('corrupt'))) return null;
-  if (belonging.lineage === null) return 'unknown';
-  const majority = endpointsOf(sides.majority);
-  return host.snapshots
-    .compareOutvoted(belonging.lineage, { outvoted, majority }, signal)
-    .catch(() => 'unknown' as const);
+  const request = { lineage: belonging.lineage, endpoint: own, signal };
+  const found = await host.snapshots.examine(request).catch(() => null);
+  if (found === null) return 'unknown';
+  const { judgement, measurements, dispute, seat } = found;
+  const ids = seat.voters.filter((one) => outvoted.some(({ name }) => name === memberName(one)));
+  if (dispute) return 'disputed';
+  if (judgement.kind === 'damaged' && !judgement.isProvisional)
+    return ids.every(({ id }) => judgement.memberIds.includes(id)) ? 'contradicts' : 'unknown';
+  const intact = measurements.filter(({ finding }) => finding === 'intact');
+  const agrees = ids.some(({ id }) => idsOf(intact).includes(id));
+  return agrees && judgement.kind === 'contradicted' ? 'agrees' : 'unknown';
 }
 
 function sidesOf(members: readonly MemberView[]) {

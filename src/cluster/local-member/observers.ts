@@ -44,6 +44,7 @@ export function memberObservers(resources: Resources) {
 function observeEtcd(resources: Resources): Observable<NodeEvent> {
   const stopped = new AbortController();
   const dataVerdictFor = dataVerdicts(resources, stopped.signal);
+  const copyCheckFor = copyChecks(resources, stopped.signal);
   const { own: localEtcd, config, scheduler, probeNow$: now$ } = resources;
   const probes$ = resources.ownEveryMs$.pipe(
     distinctUntilChanged(),
@@ -74,12 +75,33 @@ function observeEtcd(resources: Resources): Observable<NodeEvent> {
       probe: {
         ...probe,
         ...dataVerdictFor(probe),
+        ...copyCheckFor(probe),
         ...hostFacts(resources),
         ...lockFacts(probe, resources),
         ...damageFacts(resources),
       },
     })),
   );
+}
+
+/** S38: compares a learner with the backup once, in the background. */
+function copyChecks(resources: Resources, signal: AbortSignal) {
+  let state: OwnProbe['copyCheck'] | 'due' | 'passed' = 'due';
+  return ({ status }: OwnProbe): Pick<OwnProbe, 'copyCheck'> => {
+    const { host, own: endpoint, voters, config } = resources;
+    if (host.snapshots === null || config.observes) return {};
+    if ('learner' in status && !status.learner) state = 'passed';
+    const hasLeader = 'leaderId' in status && voters.some(({ id }) => id === status.leaderId);
+    if (state === 'due' && hasLeader) {
+      state = 'pending';
+      void host.snapshots.isDamagedCopy({ endpoint, voters, signal }).then((isDamaged) => {
+        if (state === 'pending') state = isDamaged ? 'damaged' : 'passed';
+        if (!signal.aborted) resources.probeNow$.next();
+      });
+    }
+    if (state === 'passed' || (state === 'due' && !('learner' in status))) return {};
+    return { copyCheck: state === 'damaged' ? state : 'pending' };
+  };
 }
 
 /** Checks etcd's files only after it has answered, because a new member has none at first. */

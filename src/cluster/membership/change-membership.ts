@@ -95,7 +95,10 @@ async function applyChange(change: MembershipChange, work: LockedWork): Promise<
     (await refuseReplacement(change, observed, work));
   const paused = evidence.pause && ({ isPaused: true } as const);
   if (refusal !== null) return { kind: 'refused', refusal, ...paused };
-  const leaderChange = change.kind === 'addLearner' ? replaceDamagedLeader(evidence) : null;
+  const leaderChange =
+    change.kind === 'addLearner'
+      ? replaceDamagedLeader(evidence, work.deps.damagedIds?.(evidence))
+      : null;
   if (leaderChange?.kind === 'refused') return leaderChange;
   if (leaderChange !== null) await leader?.moveLeader(leaderChange.to.id, work.bounds);
   const counterLease = await recordChange(change, evidence, work);

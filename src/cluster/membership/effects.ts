@@ -1,3 +1,4 @@
+import type { MemberList } from '../../../machines/facts.ts';
 import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import { requestedVersions } from '../../../machines/rolling-restart/next-settings.ts';
 import type { Refusal } from '../../../machines/rules.ts';
@@ -82,7 +83,11 @@ function addSelf(
     } catch (problem) {
       return { kind: 'failed', fault: toErrorInfo(problem) };
     }
-    return change(deps);
+    const damagedIds = ({ members, clusterId }: MemberList) =>
+      (
+        resources.host.snapshots?.damagedAmong(members, { ...resources.belonging, clusterId }) ?? []
+      ).map(({ id }) => id);
+    return change({ ...deps, damagedIds });
   });
 }
 

@@ -5,6 +5,7 @@ import type {
 } from '../../../machines/versions/version-conflicts.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import type { NodeProcesses } from '../../adapters/etcd/process/node-processes.ts';
+import type { ReadOnlySnapshotHost } from '../backup/host.ts';
 import type { DiskHost } from '../disk/host.ts';
 import type { NodeResources } from '../shared/resources.ts';
 
@@ -35,4 +36,6 @@ export interface RecordHost {
   ): Promise<void>;
 }
 
-export type MembershipResources = NodeResources<LockHost & JoinHost & RecordHost & DiskHost>;
+export type MembershipResources = NodeResources<
+  LockHost & JoinHost & RecordHost & DiskHost & ReadOnlySnapshotHost
+>;

@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import type { NodeDisk } from '../../../machines/defrag/disk-space.ts';
-import type { Peer } from '../../../machines/facts.ts';
+import type { MemberId, MemberList, Peer } from '../../../machines/facts.ts';
 import { departureBlocker } from '../../../machines/membership/change-results.ts';
 import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import type { MembershipPolicy } from '../../../machines/membership/evidence.ts';
@@ -51,6 +51,8 @@ export interface MembershipDeps extends ClusterDeps {
   readonly policy: MembershipPolicy;
   /** Returns this node, which `peers` omits. Absent outside a node. */
   readonly ownNode?: () => FlaggedNode;
+  /** S38: returns those that this node knows to be damaged, which gossip may not show yet. */
+  readonly damagedIds?: (list: MemberList) => readonly MemberId[];
 }
 
 /** The lock, and the signal and timeout for every call made under it. */

@@ -1,7 +1,12 @@
 import type { NodeContext } from '../../../machines/context.ts';
 import { receivingMs } from '../../../machines/database-time.ts';
 import type { Member } from '../../../machines/facts.ts';
-import { type MemberProblem, problemOf, type Statuses } from '../../../machines/member-health.ts';
+import {
+  lacksWrites,
+  type MemberProblem,
+  problemOf,
+  type Statuses,
+} from '../../../machines/member-health.ts';
 import { departureBlocker } from '../../../machines/membership/change-results.ts';
 import { leftOnRequest } from '../../../machines/membership/size.ts';
 import { zoneOf } from '../../../machines/membership/zones.ts';
@@ -33,6 +38,7 @@ export function memberReports(
       peerUrl: member.peerUrls[0] ?? '',
       clientUrl: member.clientUrls[0] ?? null,
       learner: member.learner,
+      ...(lacksWrites(status) && { lacksWrites: true }),
       leader: member.id === leader?.memberId,
       health: status === undefined ? 'unhealthy' : status.leaderId ? withLeader : 'leaderless',
       ...(problem && { problem }),

@@ -184,7 +184,9 @@ function damagedNamesIn({ entries, verdicts = [] }: Listing, report: StatusRepor
   const { cluster, etcd, members } = report;
   const stored = snapshotsOf(entries, cluster.lineage ?? '')[0]?.record.members ?? [];
   return latestVerdicts(verdicts)
-    .filter(({ isDamaged, clusterId }) => isDamaged && clusterId === cluster.id)
+    .filter(
+      ({ kind, clusterId }) => ['differs', 'damaged'].includes(kind) && clusterId === cluster.id,
+    )
     .flatMap(({ memberId }) => {
       const known = etcd.membersInData ?? (members.length > 0 ? members : stored);
       return known.find(({ id }) => id === memberId)?.name ?? [];

@@ -77,7 +77,7 @@ function mayHaveProblem({ observation, peers }: NodeSnapshot['context']): boolea
   return members.some((member) => {
     const status = statuses[member.id];
     if (status === undefined) return false;
-    if (status.unappliedMs !== undefined) return true;
+    if (status.unappliedMs !== undefined || status.lowerRevisionProbes !== undefined) return true;
     if (status.stalledMs !== undefined || problemOf(member, statuses) !== null) return true;
     return failing.some((peer) => isNodeOfMember(peer, member)) && lacksEntries(status, statuses);
   });

@@ -40,7 +40,9 @@ export function healthOf(report: HealthInputs): Health {
     return isBackupHealthy(report.verdicts?.backup) ? 'well' : 'degraded';
   }
   // S38: the backup has found it, but it is the cluster that serves wrong data.
-  if (report.snapshots?.health?.damagedMembers) return 'degraded';
+  const { damagedMembers, isDisputed } = report.snapshots?.health ?? {};
+  if (damagedMembers || isDisputed || members.some(({ lacksWrites }) => lacksWrites))
+    return 'degraded';
   const voters = members.filter(({ health, learner }) => !learner && health === 'healthy');
   // A growing cluster is no worse than before, and a shrinking one needs only its target size.
   const { requiredSize, wantedSize = requiredSize } = cluster;

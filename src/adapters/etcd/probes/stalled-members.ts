@@ -2,8 +2,10 @@
 import type { MemberStatus } from '../../../../machines/facts.ts';
 import {
   catchUpMs,
+  hasLowerRevision,
   hasUnappliedWrites,
   lacksEntries,
+  lowerRevisionProbes,
   type Statuses,
 } from '../../../../machines/member-health.ts';
 import { ignoreAuthError } from '../client/etcd-error.ts';
@@ -25,10 +27,13 @@ export function stallTracker(): (statuses: Statuses, atMs: number) => Statuses {
       if (before === undefined || status.leaderId === null) continue;
       const isStalled = before.raftIndex === status.raftIndex && lacksEntries(before, last);
       const isUnapplied = appliedNothing(before, status) && hasUnappliedWrites(before, last);
+      const isLower = hasLowerRevision(status, Object.values(statuses));
+      const probes = Math.min((before.lowerRevisionProbes ?? 0) + 1, lowerRevisionProbes);
       tracked[id] = {
         ...status,
         ...(isStalled && { stalledMs: (before.stalledMs ?? 0) + gapMs }),
         ...(isUnapplied && { unappliedMs: (before.unappliedMs ?? 0) + gapMs }),
+        ...(isLower && { lowerRevisionProbes: probes }),
       };
     }
     [last, lastAtMs] = [tracked, atMs];

@@ -4,9 +4,15 @@ import {
   type VerifiedPoint,
 } from '../../../../machines/backup/digests.ts';
 import { snapshotsOf } from '../../../../machines/backup/graph/graph.ts';
+import {
+  type LineageOrCluster,
+  lineageNamed,
+} from '../../../../machines/backup/graph/open-dispute.ts';
 import { latestHistory } from '../../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
+import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
 import { CompactedError } from '../../../adapters/etcd/client/etcd-error.ts';
+import { InvalidDatabase } from '../../../adapters/etcd/data-dir/bolt-tree.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import type { Clock } from '../../../base/clock/clock.ts';
 import { deadline, linkedTo } from '../../../base/clock/deadline.ts';
@@ -38,20 +44,16 @@ export interface Comparison extends Bounds {
   readonly reader: DigestReader;
   readonly clock: Clock;
   /** S38: it is told of each difference, and rejects if that is only one member's damage. */
-  readonly arbiter?:
-    | {
-        ask(objection: Objection): Promise<unknown>;
-        refuseUnreadable(problem: unknown, read: Omit<Objection, 'keys'>): Promise<unknown>;
-      }
-    | undefined;
+  readonly arbiter?: { ask(objection: Objection): Promise<unknown> } | undefined;
 }
 
 /** A member whose data does not continue the backup. */
 export interface Objection extends Bounds {
-  readonly endpoint: LogSource;
+  readonly endpoint: LogSource | EtcdEndpoint;
   readonly end: StoredEnd;
-  /** Null if its revision is below the end of the backup. */
+  /** Null if its revision is below the end of the backup, or its database is malformed. */
   readonly keys: KeyDigests | null;
+  readonly isMalformed?: true;
 }
 
 /** Compares etcd with the end of a stored lineage. */
@@ -108,12 +110,12 @@ export async function findDigest(
 
 export async function readLineage(
   { catalogue, keys }: StoreView,
-  lineage: string,
+  lineage: LineageOrCluster,
   signal: AbortSignal,
 ) {
   const source = { objects: catalogue.store.objects, keys, signal };
   const { entries } = await catalogue.list({ signal });
-  const snapshots = snapshotsOf(entries, lineage);
+  const snapshots = snapshotsOf(entries, lineageNamed(entries, lineage));
   const records = latestHistory(snapshots).map(({ record }) => record);
   const logs = await listLatestChangeLogs(source.objects, records, { signal });
   return { end: await readHistoryEnd(records, logs, source), records, source, entries };
@@ -136,7 +138,8 @@ export async function compareWithEnd(
   const keys = await reader
     .read(endpoint, { from: end.verified.revision, upTo: last, signal })
     .catch(async (problem: unknown) => {
-      await comparison.arbiter?.refuseUnreadable(problem, { endpoint, end, signal });
+      if (problem instanceof InvalidDatabase)
+        await comparison.arbiter?.ask({ endpoint, end, keys: null, isMalformed: true, signal });
       throw problem;
     });
   if (received) keys.apply(received.changes);

@@ -1,72 +1,179 @@
 import {
-  damagedIn,
-  judgeByOthers,
-  majorityContradicts,
-  membersThatAgree,
-  type Poll,
-  withEarlierVotes,
-  withoutCopies,
+  type Evidence,
+  idsOf,
+  type Judgement,
+  judgeMembers,
+  type Measurement,
+  majorityAgainst,
 } from '../../../../machines/backup/disputes.ts';
-import type { Contradiction } from '../../../../machines/backup/snapshot-record.ts';
+import { standingOf } from '../../../../machines/backup/graph/open-dispute.ts';
+import { loadingMs } from '../../../../machines/database-time.ts';
+import type { MemberId } from '../../../../machines/facts.ts';
 import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
-import { InvalidDatabase } from '../../../adapters/etcd/data-dir/bolt-tree.ts';
+import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import { untilAborted } from '../../../adapters/object-stores/retry.ts';
-import type { LogSource } from '../change-log/log-source.ts';
-import { contradicts, type Objection } from '../digests/compare-history.ts';
+import { deadline, linkedTo } from '../../../base/clock/deadline.ts';
+import { textOf } from '../../../base/errors/e2d-error.ts';
+import { contradicts, type Objection, readLineage } from '../digests/compare-history.ts';
+import type { KeyDigests } from '../digests/key-digests.ts';
 import type { StoredEnd } from '../digests/stored-end.ts';
 import type { OpenSnapshots } from '../open-snapshots.ts';
 import { DamagedMemberError } from './damaged-member-error.ts';
+import {
+  digestAtEnd,
+  endOfKeys,
+  findLowerMembers,
+  type MeasureDeps,
+  measure,
+  verifiedPartOf,
+} from './measure.ts';
 import { type OtherMembers, type Seat, seatOf, withOtherVoters } from './other-members.ts';
-import { compareWithSecondMember, type ScannedSnapshot } from './second-member.ts';
 import { MemberVerdicts } from './verdict-store.ts';
-import { collectVotes, revisionToCompare, type VoteDeps, verifiedPartOf } from './votes.ts';
 
-export interface ArbiterDeps extends VoteDeps {
+/** S30: whatever waits for one more read must not count as stalled, which it does after 30 s. */
+export const readLimitMs = (sizeBytes: number) => 20_000 + loadingMs(sizeBytes);
+
+/** A shorter outage of the intact members is not worth a dispute. */
+const lastResortAfterMs = 60_000;
+
+export interface ArbiterDeps extends MeasureDeps {
   /** Without it, the verdicts stay in memory. */
   readonly open?: () => Promise<OpenSnapshots>;
   /** Without it, no other member can be asked. */
   readonly otherMembers?: OtherMembers | undefined;
 }
 
-interface Question extends Objection {
-  readonly endpoint: LogSource | EtcdEndpoint;
-  /** The dispute that the backup is already in. */
-  readonly open?: Contradiction | undefined;
-  /** Asks the members again, although they have been heard. */
-  readonly isRepeated?: boolean;
+interface Inquiry extends Bounds {
+  readonly endpoint: EtcdEndpoint;
+  readonly seat: Seat;
+  readonly end: StoredEnd;
+  /** These members are not read again. */
+  readonly known?: readonly Measurement[];
+  readonly firstIds?: readonly MemberId[];
+  readonly isEnough?: (measurements: readonly Measurement[]) => boolean;
 }
 
-export interface Hearing extends Poll {
-  /** The member had a lower revision than the backup. It may have passed it since. */
-  readonly wasBehind: boolean;
-  /** A majority has outvoted it before, and it is backed up only because no other is left. */
-  readonly wasDamaged?: boolean;
+export interface Examination extends Evidence {
+  readonly judgement: Judgement;
+  /** The last verified revision of the backup, at which the members were compared. */
+  readonly revision: number;
+  readonly seat: Seat;
 }
 
-/** S38: asks the other members on behalf of the change log and of every snapshot. */
+export interface ExaminationRequest extends Bounds {
+  /** By default, the latest of the member's cluster. */
+  readonly lineage?: string | null;
+  readonly endpoint: EtcdEndpoint;
+  /** If none of these newly differs, no other member is read. By default, all are. */
+  readonly suspectIds?: readonly MemberId[];
+}
+
+/** S38: measures the members, has them judged, and knows which of them may be backed up. */
 export class Arbiter {
   readonly verdicts: MemberVerdicts;
+  /** When each member's database was last read. */
+  readonly readAtMs = new Map<MemberId, number>();
+  /** Whether a member has the history that the backup follows in a dispute. It overrides a verdict. */
+  readonly sides = new Map<MemberId, boolean>();
   readonly #deps: ArbiterDeps;
   /** The change log asks first. The snapshot that follows need not read each member again. */
-  #last: { readonly url: string; readonly hash: string; readonly hearing: Hearing } | null = null;
+  #last: { readonly url: string; readonly hash: string; readonly evidence: Evidence } | null = null;
   #asking: Promise<unknown> = Promise.resolve();
+  #refusedSinceMs: number | null = null;
+  #lastResortId: MemberId | null = null;
 
   constructor(deps: ArbiterDeps) {
     this.#deps = deps;
     this.verdicts = new MemberVerdicts(deps.open);
   }
 
-  /** Returns the answers about this member and this end of the backup, if there are any. */
-  heard({ url }: EtcdEndpoint, { verified }: StoredEnd): Hearing | null {
-    const last = this.#last;
-    return last?.url === url && last.hash === verified.hash ? last.hearing : null;
+  /** Compares the voters with the backup, and stores the verdicts. Null if it has no digest. */
+  async examine(request: ExaminationRequest): Promise<Examination | null> {
+    const { endpoint, suspectIds = [], signal } = request;
+    const [store, seat] = [await this.#deps.open?.(), await seatOf(endpoint, signal)];
+    if (store === undefined) return null;
+    const stored = await readLineage(store, request.lineage ?? seat, signal);
+    this.verdicts.note(store.catalogue.lastListing);
+    if (!stored.end?.verified.digest) return null;
+    const end = verifiedPartOf(stored.end);
+    const standing = standingOf(stored.entries, request.lineage ?? seat);
+    const isEnough = (all: readonly Measurement[]) =>
+      all.length >= suspectIds.length &&
+      suspectIds.length > 0 &&
+      all.every((one) => one.finding === 'intact' || this.verdicts.isCertain(seat, one.memberId));
+    const inquiry = { endpoint, seat, end, firstIds: suspectIds, isEnough, signal };
+    const evidence = { ...standing, ...(await this.#gather(inquiry)) };
+    const result = { ...evidence, revision: end.point.revision, seat };
+    if (isEnough(evidence.measurements) && !evidence.measurements.some(isIntact)) {
+      const memberIds = idsOf(evidence.measurements);
+      return { ...result, judgement: { kind: 'damaged', memberIds, isProvisional: false } };
+    }
+    const judgement = await this.#judge(evidence, inquiry);
+    // These make the writer look, which then stores the other history.
+    if (judgement.kind === 'contradicted' && !judgement.isRevert && !standing.dispute)
+      await this.verdicts.record(judgement.sourceIds, 'suspected', { ...seat, signal });
+    return { ...result, judgement };
   }
 
-  /** Throws `DamagedMemberError` if the member must not start a new history. */
-  ask(objection: Question): Promise<Hearing> {
+  /** Returns what is known about this member and this end of the backup, if it has objected. */
+  heard({ url }: EtcdEndpoint, { verified }: StoredEnd): Evidence | null {
+    const last = this.#last;
+    return last?.url === url && last.hash === verified.hash ? last.evidence : null;
+  }
+
+  /** Throws `DamagedMemberError` unless this member, which differs, must start a new history. */
+  ask(objection: Objection): Promise<Evidence> {
     const asking = this.#asking.then(() => this.#ask(objection));
     this.#asking = asking.catch(() => undefined);
     return untilAborted(asking, objection.signal);
+  }
+
+  /**
+   * Reads other members until one has the keys of a snapshot that the backup cannot vouch for.
+   * Throws `DamagedMemberError` if a majority has other keys.
+   */
+  async confirm(
+    snapshot: Bounds & { endpoint: EtcdEndpoint; keys: KeyDigests; sizeBytes: number },
+  ): Promise<'confirmed' | 'unconfirmed' | 'disputed'> {
+    const { endpoint, keys, sizeBytes, signal } = snapshot;
+    const [end, link] = [endOfKeys(keys), linkedTo(signal)];
+    const inTime = deadline(readLimitMs(sizeBytes), link.signal, this.#deps.clock);
+    const gather = async () => {
+      const seat = await seatOf(endpoint, inTime);
+      const known = [measurementOf(seat.memberId, 'intact', end.verified.digest)];
+      const isEnough = (all: readonly Measurement[]) =>
+        all.filter((one) => isIntact(one) && !one.mayBeCopy).length > 1;
+      const found = await this.#gather({ endpoint, seat, end, known, isEnough, signal: inTime });
+      return { ...found, seat, isUnconfirmed: true };
+    };
+    const evidence = await untilAborted(gather(), inTime)
+      .catch((error: unknown) => {
+        signal.throwIfAborted();
+        const cause = textOf(error);
+        this.#deps.onProblem(`Cannot compare the snapshot with another member (S38): ${cause}`);
+        return null;
+      })
+      .finally(() => {
+        link.abort(undefined);
+        link.release();
+      });
+    if (evidence === null || evidence.measurements.length < 2) return 'unconfirmed';
+    const { seat, measurements } = evidence;
+    const differing = measurements.filter((one) => !isIntact(one));
+    if (majorityAgainst(evidence).length > 0) {
+      await this.verdicts.record([seat.memberId], 'differs', { ...seat, signal });
+      throw new DamagedMemberError(endpoint.url);
+    }
+    // These are measured again once the backup has the snapshot.
+    await this.verdicts.record(idsOf(differing), 'suspected', { ...seat, signal });
+    if (judgeMembers(evidence).kind === 'contradicted') return 'disputed';
+    return measurements.length - differing.length > 1 ? 'confirmed' : 'unconfirmed';
+  }
+
+  /** A snapshot that was judged counts as the daily comparison of its member. */
+  async noteRead(endpoint: EtcdEndpoint, signal: AbortSignal): Promise<void> {
+    const status = await endpoint.status({ signal }).catch(() => null);
+    if (status) this.readAtMs.set(status.memberId, this.#deps.clock.nowMs());
   }
 
   /** Runs `work` with this member or, if it is or turns out to be damaged, with another one. */
@@ -78,7 +185,9 @@ export class Arbiter {
     const attempt = async (member: EtcdEndpoint) => {
       try {
         await this.refuseDamaged(member, signal);
-        return { result: await work(member) };
+        const result = await work(member);
+        this.noteChoice(null);
+        return { result };
       } catch (error) {
         if (error instanceof DamagedMemberError) return null;
         throw error;
@@ -88,127 +197,127 @@ export class Arbiter {
     if (own !== null) return own.result;
     const seat = { ...(await seatOf(endpoint, signal)), signal };
     return withOtherVoters(this.#deps.otherMembers, seat, async (reached) => {
-      for (const member of reached.filter(({ hasQuorum }) => hasQuorum)) {
+      for (const member of reached) {
         const done = await attempt(member.endpoint);
         if (done !== null) return done.result;
       }
+      this.noteChoice(seat.memberId);
       throw new DamagedMemberError(endpoint.url);
     });
+  }
+
+  /** S30: if only a refused member answers for long, it is backed up in a disputed history. */
+  noteChoice(refusedId: MemberId | null): void {
+    const nowMs = this.#deps.clock.nowMs();
+    this.#refusedSinceMs = refusedId === null ? null : (this.#refusedSinceMs ?? nowMs);
+    if (nowMs - (this.#refusedSinceMs ?? nowMs) >= lastResortAfterMs)
+      this.#lastResortId = refusedId;
   }
 
   /** Throws `DamagedMemberError` for a member that is already known to be damaged. */
   async refuseDamaged(endpoint: EtcdEndpoint, signal: AbortSignal): Promise<void> {
     this.verdicts.note((await this.#deps.open?.())?.catalogue.lastListing);
-    if (this.verdicts.damaged.length > 0 && this.isDamaged(await seatOf(endpoint, signal)))
-      throw new DamagedMemberError(endpoint.url);
-  }
-
-  /**
-   * Throws `DamagedMemberError` if `problem` shows a malformed database, and other members have the
-   * backup's data. Returns true if e2d cannot read another one either, so that its reader may be
-   * the cause.
-   */
-  async refuseUnreadable(problem: unknown, read: Omit<Question, 'keys'>): Promise<boolean> {
-    const { endpoint, end, signal } = read;
-    if (!(problem instanceof InvalidDatabase && 'memberList' in endpoint)) return false;
-    const seat = { ...(await seatOf(endpoint, signal)), signal };
-    let isShared = false;
-    const onUnreadable = () => {
-      isShared = true;
-    };
-    const others = await withOtherVoters(this.#deps.otherMembers, seat, (reached) =>
-      collectVotes(reached, verifiedPartOf(end), { ...this.#deps, signal, onUnreadable }),
-    );
-    const votes = [{ memberId: seat.memberId, agrees: false, digest: null }, ...others];
-    const outvoted = damagedIn({ voters: seat.voters.length, votes }, undefined);
-    // A malformed database is no history that could be the right one, so it needs no majority.
-    const hasIntactCopy = !isShared && others.length > 0 && others.every(({ agrees }) => agrees);
-    if (!(hasIntactCopy || outvoted.includes(seat.memberId))) return isShared;
-    await this.verdicts.record([seat.memberId], { ...seat, isDamaged: true });
-    throw new DamagedMemberError(endpoint.url);
-  }
-
-  /**
-   * Checks a snapshot that the backup cannot vouch for. Throws `DamagedMemberError` if a majority
-   * has other keys. Returns true if the members differ, and no majority decides.
-   */
-  async isDisputedByOthers(snapshot: ScannedSnapshot): Promise<boolean> {
-    const { verdicts } = this;
-    const { endpoint, keys, signal } = snapshot;
-    const answers = await compareWithSecondMember(snapshot, { ...this.#deps, verdicts });
-    if (answers === null) return false;
-    const { seat, votes } = answers;
-    const result = judgeByOthers({ voters: seat.voters.length, votes });
-    // If the whole cluster was reverted meanwhile, this connection has ended, and nothing is judged.
-    if (result !== 'confirmed') await endpoint.linearizableRead({ signal });
-    if (result === 'damaged') {
-      await verdicts.record([seat.memberId], { ...seat, isDamaged: true, signal });
-      throw new DamagedMemberError(endpoint.url);
-    }
-    // These get no verdict, because they may have writes that the others lost in a revert.
-    const differing = votes.filter(({ agrees }) => !agrees).map(({ memberId }) => memberId);
-    for (const id of differing) {
-      this.#deps.onProblem(
-        `Member ${id} and the member at ${endpoint.url} have different data at revision ` +
-          `${keys.revision} (S38). See docs/runbooks/members-have-different-data.md.`,
-      );
-    }
-    return result === 'disputed';
+    if (this.verdicts.damaged.length + this.sides.size === 0) return;
+    if (this.isDamaged(await seatOf(endpoint, signal))) throw new DamagedMemberError(endpoint.url);
   }
 
   isDamaged({ clusterId, memberId, voters }: Seat): boolean {
-    return this.verdicts.damagedAmong(clusterId, voters).some(({ id }) => id === memberId);
+    if (memberId === this.#lastResortId) return false;
+    const damaged = this.verdicts.damagedAmong(clusterId, voters);
+    return !(this.sides.get(memberId) ?? !damaged.some(({ id }) => id === memberId));
   }
 
-  /** Tells whether the last answers showed that a member has kept a history that most have not. */
-  wasOutvoted({ memberId }: Pick<Seat, 'memberId'>): boolean {
-    const poll = this.#last?.hearing;
-    return poll ? majorityContradicts(poll) && membersThatAgree(poll).includes(memberId) : false;
-  }
-
-  async #ask(objection: Question): Promise<Hearing> {
-    const { endpoint, end, keys, open, signal } = objection;
-    const wasBehind = keys === null || keys.revision < end.point.revision;
-    if (!('memberList' in endpoint)) return { voters: 1, votes: [], wasBehind };
+  async #ask({ endpoint, keys, isMalformed, signal, ...objection }: Objection): Promise<Evidence> {
+    const hasOtherKeys = keys !== null && contradicts(keys, objection.end);
+    const end = hasOtherKeys || isMalformed ? verifiedPartOf(objection.end) : objection.end;
+    const isBehind = keys === null || keys.revision < end.point.revision;
+    const finding = isMalformed ? 'malformed' : isBehind ? 'behind' : 'differs';
+    const digest = keys && digestAtEnd(keys, end);
+    if (!('memberList' in endpoint))
+      return { voters: [], measurements: [measurementOf('', finding, digest)], lowerIds: [] };
     await this.refuseDamaged(endpoint, signal);
     const seat = await seatOf(endpoint, signal);
-    const known = this.heard(endpoint, end);
-    const poll =
-      known && !objection.isRepeated
-        ? known
-        : withEarlierVotes(await this.#poll({ ...objection, endpoint }, seat), known);
-    const knownDamaged = this.verdicts.damagedIn(seat);
-    const accounted = [...knownDamaged, ...poll.votes.map(({ memberId }) => memberId)];
-    const hearing = {
-      ...poll,
-      isIncomplete: seat.voters.some(({ id }) => !accounted.includes(id)),
-      wasDamaged: knownDamaged.includes(seat.memberId),
-      wasBehind: wasBehind || known?.wasBehind === true,
-    };
-    this.#last = { url: endpoint.url, hash: end.verified.hash, hearing };
-    const damaged = damagedIn(hearing, open);
-    await this.verdicts.record(damaged, { ...seat, isDamaged: true, signal });
-    if (!damaged.includes(seat.memberId)) return hearing;
-    this.#last = null;
-    throw new DamagedMemberError(endpoint.url);
+    const listing = await (await this.#deps.open?.())?.catalogue.list({ signal });
+    const own = measurementOf(seat.memberId, finding, digest);
+    const heard = this.heard(endpoint, end)?.measurements;
+    const known = heard && (heard[0]?.finding === 'malformed') === !!isMalformed ? heard : [own];
+    const inquiry = { endpoint, seat, end, known, signal };
+    let found = await this.#gather(inquiry);
+    if (known[0]?.finding === 'behind' && found.measurements.some(isIntact)) {
+      // After a revert of all members, clients may have repeated the same writes meanwhile.
+      const again = await measure({ ...seat, endpoint }, end, { ...this.#deps, signal });
+      if (again === null) throw new DamagedMemberError(endpoint.url);
+      if (isIntact(again)) found = { ...found, measurements: known.slice(0, 1) };
+    }
+    const evidence = { ...standingOf(listing?.entries ?? [], seat), ...found };
+    const judgement = await this.#judge(evidence, inquiry);
+    const isSource =
+      judgement.kind === 'contradicted' && judgement.sourceIds.includes(own.memberId);
+    this.#last = isSource ? { url: endpoint.url, hash: end.verified.hash, evidence } : null;
+    if (!isSource) throw new DamagedMemberError(endpoint.url);
+    return evidence;
   }
 
-  #poll(objection: Objection & { readonly endpoint: EtcdEndpoint }, seat: Seat): Promise<Poll> {
-    const { endpoint, keys, signal } = objection;
-    const { memberId } = seat;
-    const hasOtherKeys = keys !== null && contradicts(keys, objection.end);
-    const end = hasOtherKeys ? verifiedPartOf(objection.end) : objection.end;
-    const own = { memberId, agrees: false, digest: keys?.at(revisionToCompare(end)) ?? null };
-    const [deps, voters] = [{ ...this.#deps, signal }, seat.voters.length];
-    return withOtherVoters(deps.otherMembers, { ...seat, signal }, async (reached) => {
-      const votes = await collectVotes(reached, end, deps);
-      if (own.digest === null && votes.some(({ agrees }) => agrees)) {
-        // After a revert of all members, clients may have repeated the same writes meanwhile.
-        await endpoint.linearizableRead({ signal, isPatient: true });
-        const [again] = await collectVotes([{ memberId, endpoint, hasQuorum: true }], end, deps);
-        if (again?.agrees) return { voters, votes: [own] };
+  /** S36: reads one voter at a time, beginning with the one that has waited longest. */
+  #gather(inquiry: Inquiry): Promise<Evidence> {
+    const { endpoint, seat, end, known = [], firstIds = [], isEnough, signal } = inquiry;
+    const deps = { ...this.#deps, signal };
+    const rank = ({ memberId }: { readonly memberId: MemberId }) =>
+      firstIds.includes(memberId) ? -2 : (this.readAtMs.get(memberId) ?? -1);
+    return withOtherVoters(deps.otherMembers, { ...seat, signal }, async (others) => {
+      const members = [{ memberId: seat.memberId, endpoint }, ...others];
+      const measurements = [...known];
+      for (const member of members.toSorted((a, b) => rank(a) - rank(b))) {
+        if (idsOf(known).includes(member.memberId) || isEnough?.(measurements)) continue;
+        const measurement = await measure(member, end, deps);
+        if (measurement === null) continue;
+        measurements.push(measurement);
+        this.readAtMs.set(member.memberId, deps.clock.nowMs());
       }
-      return { voters, votes: [own, ...withoutCopies(votes, this.verdicts.damagedIn(seat))] };
+      const lowerIds = await findLowerMembers(members, deps);
+      // If the whole cluster was reverted meanwhile, this connection has ended, and nothing is judged.
+      if (others.length > 0 && !measurements.every(isIntact))
+        await endpoint.linearizableRead({ signal, isPatient: true });
+      const voters = seat.voters.map(({ id }) => id);
+      const isKnown = (id: MemberId) => id === seat.memberId || this.verdicts.isCertain(seat, id);
+      const damagedIds = this.verdicts.damagedIn(seat, 'differs').filter(isKnown);
+      return { voters, measurements, lowerIds, damagedIds };
     });
   }
+
+  async #judge(evidence: Evidence, { seat, signal }: Inquiry): Promise<Judgement> {
+    const judgement = judgeMembers(evidence);
+    const [intactIds, where] = [idsOf(evidence.measurements.filter(isIntact)), { ...seat, signal }];
+    if (intactIds.some((id) => id !== this.#lastResortId)) this.#lastResortId = null;
+    this.sides.clear();
+    if (judgement.kind === 'damaged') {
+      const verdict = judgement.isProvisional ? 'differs' : 'damaged';
+      await this.verdicts.record(judgement.memberIds, verdict, where);
+    }
+    if (judgement.kind === 'damaged' || judgement.kind === 'intact') {
+      await this.verdicts.record(intactIds, 'cleared', where);
+      return judgement;
+    }
+    const usable = judgement.kind === 'contradicted' ? judgement.sourceIds : intactIds;
+    const measuredIds = idsOf(evidence.measurements);
+    for (const id of measuredIds) this.sides.set(id, usable.includes(id));
+    // The others are measured again once the majority's history is stored.
+    if (judgement.kind === 'contradicted' && evidence.dispute && !judgement.isDisputed) {
+      const overruled = measuredIds.filter((id) => !usable.includes(id));
+      await this.verdicts.record(overruled, 'differs', where);
+    }
+    return judgement;
+  }
+}
+
+function isIntact({ finding }: Measurement): boolean {
+  return finding === 'intact';
+}
+
+function measurementOf(
+  memberId: MemberId,
+  finding: Measurement['finding'],
+  digest: string | null,
+): Measurement {
+  return { memberId, finding, digest };
 }

@@ -5,7 +5,7 @@ export class DamagedMemberError extends EtcdError {
   constructor(url: string) {
     super(
       'unavailable',
-      `The data of the member at ${url} differs from the majority, so the backup needs another ` +
+      `The data of the member at ${url} is damaged or disputed, so the backup needs another ` +
         'member (S38).',
     );
   }

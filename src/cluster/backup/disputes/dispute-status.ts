@@ -1,7 +1,7 @@
 import { openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
 import { isBackupOnly } from '../../../../machines/backup-only/decisions.ts';
 import type { NodeContext } from '../../../../machines/context.ts';
-import { memberName } from '../../../../machines/quorum.ts';
+import { joinWithAnd } from '../../../../machines/phrases.ts';
 import type { BackupHealthReport } from '../../../../machines/status-report.ts';
 import {
   endOfHistory,
@@ -12,7 +12,10 @@ import type { LogEvent } from '../../shared/log-events.ts';
 import type { Listing } from '../listing/read-catalogue.ts';
 import type { MemberVerdicts } from './verdict-store.ts';
 
-type DisputeReport = Pick<BackupHealthReport, 'damagedMembers' | 'isDisputed'>;
+type DisputeReport = Pick<
+  BackupHealthReport,
+  'damagedMembers' | 'isDamageProvisional' | 'isDisputed'
+>;
 
 /** S38: what each node reports, from its latest listing. */
 export class DisputeStatus {
@@ -60,20 +63,32 @@ export class DisputeStatus {
       return { isDisputed: true };
     }
     const members = context.observation?.members ?? [];
-    const names = this.#verdicts.damagedAmong(clusterId, members).map(memberName);
-    this.#warnings = names.map((name) => damageWarning(name, !isBackupOnly(context)));
-    return names.length > 0 ? { damagedMembers: names } : {};
+    const report = this.#verdicts.report(clusterId, members);
+    this.#warnings = damageWarnings(report, !isBackupOnly(context));
+    return report;
   }
 }
 
-export function damageWarning(name: string, isManaged = true): string {
-  const remedy = isManaged
-    ? `Run ${quotedCommand('node', 'replace', name)} to have it rejoin with the majority's data`
-    : 'Remove that member from etcd, and add it again with an empty data directory';
-  return (
-    `the data of ${name} is damaged (rule S38): it differs from the majority of the members. ` +
-    `Reads from ${name} may return wrong data, and e2d takes no snapshots from it. ${remedy}`
-  );
+export function damageWarnings(
+  { damagedMembers: names = [], isDamageProvisional }: DisputeReport,
+  isManaged = true,
+): readonly string[] {
+  if (isDamageProvisional) {
+    return [
+      `the data of ${joinWithAnd(names)} differs from the backup (rule S38), but it is not yet ` +
+        'certain which is correct. Do not replace a member. Bring back any that is down, and run ' +
+        '"e2d etcd check" to see the keys',
+    ];
+  }
+  return names.map((name) => {
+    const remedy = isManaged
+      ? `Run ${quotedCommand('node', 'replace', name)} to have it rejoin with the intact data`
+      : 'Remove that member from etcd, and add it again with an empty data directory';
+    return (
+      `the data of ${name} is damaged (rule S38): it differs from the backup and from the other ` +
+      `members. Reads from ${name} may return wrong data, and e2d takes no snapshots from it. ${remedy}`
+    );
+  });
 }
 
 export function disputeWarning(
@@ -81,13 +96,11 @@ export function disputeWarning(
   { snapshotId, hasMajority }: { readonly snapshotId: string; readonly hasMajority: boolean },
 ): string {
   const accept = quotedCommand('snapshot', 'verify', '--accept', sinceId);
-  const cause = hasMajority
-    ? 'most members contradict the earlier backup, but another member agreed with it or did not answer'
-    : "etcd's data contradicts the earlier backup, and no majority has confirmed either";
+  const cause = `${hasMajority ? 'most members contradict' : "etcd's data contradicts"} the earlier backup`;
   return (
-    `the backup is disputed (rule S38): ${cause}. Both are kept, and a restore asks which to ` +
-    `use. If etcd's data is correct, run ${accept}. ` +
-    `Otherwise restore ${pointArgument(endOfHistory(snapshotId))}, which lacks later writes. ` +
-    'To find the keys that differ, see docs/runbooks/members-have-different-data.md'
+    `the backup is disputed (rule S38): ${cause}, and either may be damaged. Both histories are ` +
+    'kept, and a restore asks which to use. Run "e2d etcd check" to see the keys that differ, and ' +
+    `the steps that end the dispute. If all members have the correct data, run ${accept}. The ` +
+    `earlier history is ${pointArgument(endOfHistory(snapshotId))}, which lacks later writes`
   );
 }

@@ -7,6 +7,7 @@ import type { LogSource } from '../change-log/log-source.ts';
 import type { SnapshotRequest } from '../host.ts';
 import type { Listing } from '../listing/read-catalogue.ts';
 import type { Arbiter } from './arbiter.ts';
+import { seatOf } from './other-members.ts';
 
 /** S30, S38: a writer whose own member is damaged keeps the backup going from another one. */
 export class MemberChoice {
@@ -15,6 +16,7 @@ export class MemberChoice {
   readonly #arbiter: Arbiter;
   readonly #restarts = new Subject<void>();
   #standIn: EtcdEndpoint | null = null;
+  #lastRequest: SnapshotRequest | null = null;
 
   constructor(arbiter: Arbiter) {
     this.#arbiter = arbiter;
@@ -25,7 +27,8 @@ export class MemberChoice {
     signal: AbortSignal,
     take: (request: SnapshotRequest) => Promise<TakenSnapshot>,
   ): Promise<TakenSnapshot> {
-    if (request.trigger !== 'before-change') this.own = request.endpoint;
+    if (request.trigger !== 'before-change')
+      [this.own, this.#lastRequest] = [request.endpoint, request];
     // S26: `e2d backup` reconnects instead, because its lineage depends on the connection.
     if (request.external && request.trigger !== 'request') return take(request);
     return this.#arbiter.withIntactMember(request.endpoint, signal, async (endpoint) => {
@@ -33,6 +36,16 @@ export class MemberChoice {
       if (request.startsLog) this.#standIn = endpoint === request.endpoint ? null : endpoint;
       return taken;
     });
+  }
+
+  /** Returns the request for a snapshot of the history that the arbiter has found, if one is needed. */
+  async requestForOtherHistory(signal: AbortSignal): Promise<SnapshotRequest | null> {
+    if (this.#lastRequest === null) return null;
+    const { mayContinue, mayUseLog, startsLog, replaces, ...request } = this.#lastRequest;
+    // `e2d backup` connects to a member with that history, and then stores it by itself.
+    if (request.external && this.#arbiter.isDamaged(await seatOf(request.endpoint, signal)))
+      return null;
+    return { ...request, trigger: 'request' };
   }
 
   /** Returns the member from which the change log is read. */

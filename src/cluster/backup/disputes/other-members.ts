@@ -3,7 +3,7 @@ import { votersOf } from '../../../../machines/quorum.ts';
 import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../../adapters/etcd/client/endpoint-pool.ts';
 
-const answerTimeoutMs = 5_000;
+export const answerTimeoutMs = 5_000;
 
 /** How a backup writer reaches the members that it does not read from. */
 export interface OtherMembers {
@@ -38,21 +38,9 @@ export async function seatOf(endpoint: EtcdEndpoint, signal: AbortSignal): Promi
 export interface ReachedMember {
   readonly memberId: MemberId;
   readonly endpoint: EtcdEndpoint;
-  /** True if it has answered a linearizable read, so that it cannot be lagging. */
-  readonly hasQuorum: boolean;
 }
 
-export async function reachedMember(
-  memberId: MemberId,
-  endpoint: EtcdEndpoint,
-  signal: AbortSignal,
-): Promise<ReachedMember> {
-  const bounds = { signal, timeoutMs: answerTimeoutMs };
-  const [read] = await Promise.allSettled([endpoint.linearizableRead(bounds)]);
-  return { memberId, endpoint, hasQuorum: read.status === 'fulfilled' };
-}
-
-/** Runs `work` with one connection to each other voter that answers. */
+/** Runs `work` with one connection to each other voter that takes part in the quorum. */
 export async function withOtherVoters<T>(
   others: OtherMembers | undefined,
   { signal, ...seat }: Seat & { readonly signal: AbortSignal },
@@ -68,7 +56,8 @@ export async function withOtherVoters<T>(
     const { clusterId, memberId } = await endpoint.status(bounds);
     // S22: an address may lead to another cluster, or back to the member in question.
     if (clusterId !== seat.clusterId || !wanted.some(({ id }) => id === memberId)) return [];
-    return [await reachedMember(memberId, endpoint, signal)];
+    await endpoint.linearizableRead(bounds);
+    return [{ memberId, endpoint }];
   };
   try {
     const answers = await Promise.all(

@@ -1,32 +1,26 @@
-import {
-  confirmsHistory,
-  damagedIn,
-  membersThatAgree,
-} from '../../../../machines/backup/disputes.ts';
-import { snapshotsOf } from '../../../../machines/backup/graph/graph.ts';
-import { historyOf } from '../../../../machines/backup/graph/histories.ts';
-import { type Dispute, openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
-import { votersOf } from '../../../../machines/quorum.ts';
+import { idsOf } from '../../../../machines/backup/disputes.ts';
+import { standingOf } from '../../../../machines/backup/graph/open-dispute.ts';
+import type { MemberId } from '../../../../machines/facts.ts';
 import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import { textOf } from '../../../base/errors/e2d-error.ts';
-import { lastRevisionIn, listLatestChangeLogs } from '../change-log/segments/list-change-logs.ts';
-import type { SegmentSource } from '../change-log/unpacked-size.ts';
-import { readLineage } from '../digests/compare-history.ts';
 import type { Listing } from '../listing/read-catalogue.ts';
-import type { ArbiterDeps } from './arbiter.ts';
-import { type ReachedMember, type Seat, seatOf, withOtherVoters } from './other-members.ts';
-import { type MemberVerdicts, settleDispute } from './verdict-store.ts';
-import { collectVotes, verifiedPartOf } from './votes.ts';
+import type { Arbiter, ArbiterDeps } from './arbiter.ts';
+import { findLowerMembers } from './measure.ts';
+import { seatOf, withOtherVoters } from './other-members.ts';
+import { settleDispute } from './verdict-store.ts';
 
-const [firstPauseMs, longestPauseMs] = [30_000, 3_600_000];
+const hourMs = 3_600_000;
+const [firstPauseMs, longestPauseMs] = [30_000, hourMs];
+/** A writer that has just started leaves the cluster alone, because an operation may be under way. */
+const [firstReadAfterMs, readEveryMs] = [hourMs, 22 * hourMs];
 
 interface ReviewDeps extends ArbiterDeps {
   readonly open: NonNullable<ArbiterDeps['open']>;
-  readonly verdicts: MemberVerdicts;
-  /** Called when the members have outvoted the source of a disputed history. */
-  readonly onOverruled: () => void;
-  readonly onSettled: () => void;
+  readonly arbiter: Arbiter;
+  /** Stores the history that contradicts the backup. */
+  readonly storeOtherHistory: (signal: AbortSignal) => Promise<unknown>;
+  readonly onChanged: () => void;
 }
 
 interface Writer extends Bounds {
@@ -34,9 +28,10 @@ interface Writer extends Bounds {
   readonly endpoint: EtcdEndpoint;
 }
 
-/** S28, S38: keeps asking while the backup is disputed, or a member counts as damaged. */
+/** S38: the writer looks at each member daily, and sooner if anything casts doubt on one. */
 export class Review {
   readonly #deps: ReviewDeps;
+  readonly #seenAtMs = new Map<MemberId, number>();
   #isRunning = false;
   #last = { subject: '', pauseMs: 0, atMs: 0 };
 
@@ -45,40 +40,62 @@ export class Review {
   }
 
   /** It may read whole databases, so the writer does not wait for it. Never rejects. */
-  async start({ entries }: Listing, writer: Writer): Promise<void> {
-    const { verdicts, onProblem } = this.#deps;
-    const dispute = openDispute(entries, writer.lineage);
-    const clusterId = snapshotsOf(entries, writer.lineage)[0]?.record.clusterId;
-    const hasDamage = verdicts.damaged.some((verdict) => verdict.clusterId === clusterId);
-    if (this.#isRunning || !(dispute || hasDamage)) return;
+  async start(listing: Listing, writer: Writer): Promise<void> {
+    if (this.#isRunning) return;
     this.#isRunning = true;
-    await this.#run(dispute, writer)
-      .catch((error: unknown) => {
-        if (!writer.signal.aborted)
-          onProblem(`Cannot compare the members with the backup (S38): ${textOf(error)}`);
-      })
-      .finally(() => {
-        this.#isRunning = false;
-      });
+    try {
+      // If etcd does not answer, the backup itself reports that.
+      const suspectIds = await this.#findSuspects(listing, writer).catch(() => []);
+      if (suspectIds.length > 0) await this.#examine(suspectIds, writer);
+    } catch (error) {
+      if (!writer.signal.aborted)
+        this.#deps.onProblem(`Cannot compare the members with the backup (S38): ${textOf(error)}`);
+    } finally {
+      this.#isRunning = false;
+    }
   }
 
-  async #run(dispute: Dispute | undefined, writer: Writer): Promise<void> {
-    const { verdicts, otherMembers } = this.#deps;
-    const { endpoint, signal } = writer;
-    await endpoint.linearizableRead({ signal });
-    const seat = await seatOf(endpoint, signal);
-    const damaged = verdicts.damagedIn(seat);
-    const removed = damaged.filter((id) => !seat.voters.some((voter) => voter.id === id));
-    await verdicts.record(removed, { ...seat, isDamaged: false, signal });
-    await withOtherVoters(otherMembers, { ...seat, signal }, async (others) => {
-      const asked = [{ memberId: seat.memberId, endpoint }, ...others]
-        .filter(({ memberId }) => (dispute ? others.length > 0 : damaged.includes(memberId)))
-        // The backup grows meanwhile, so a member that is behind it may only be lagging.
-        .map((member) => ({ ...member, hasQuorum: false }));
-      const subject = [dispute?.since.id, ...asked.map(({ memberId }) => memberId).sort()].join();
-      if (asked.length > 0 && this.#takeTurn(subject))
-        await this.#compare(asked, dispute, { ...writer, ...seat });
+  async #findSuspects({ entries }: Listing, writer: Writer): Promise<readonly MemberId[]> {
+    const { arbiter, otherMembers, clock } = this.#deps;
+    const { verdicts } = arbiter;
+    const { endpoint, lineage, signal } = writer;
+    const { dispute, isUnconfirmed } = standingOf(entries, lineage);
+    if (dispute === undefined) arbiter.sides.clear();
+    // A member that lags may not know all voters.
+    if (verdicts.damaged.length > 0) await endpoint.linearizableRead({ signal });
+    const seat = { ...(await seatOf(endpoint, signal)), signal };
+    const isObsolete = (id: MemberId) =>
+      !seat.voters.some((voter) => voter.id === id) || (dispute && !verdicts.isCertain(seat, id));
+    await verdicts.record(verdicts.damagedIn(seat).filter(isObsolete), 'cleared', seat);
+    // Only an operator can end this one.
+    if (dispute && (dispute.voters.length < 2 || (dispute.hasMajority && !dispute.isRevert)))
+      return [];
+    return withOtherVoters(otherMembers, seat, async (others) => {
+      const members = [{ memberId: seat.memberId, endpoint }, ...others];
+      const reached = idsOf(members);
+      const lowerIds = await findLowerMembers(members, { clock, signal });
+      const doubted = [...lowerIds, ...verdicts.damagedIn(seat)];
+      // The backup may have followed a member with a lower revision, so all are read then.
+      const areAllNeeded = dispute || lowerIds.some((id) => !verdicts.isCertain(seat, id));
+      const suspects = reached.filter((id) => areAllNeeded || doubted.includes(id)).toSorted();
+      const subject = [dispute?.since.id, ...reached.toSorted(), '', ...suspects].join();
+      if (suspects.length > 0 && this.#takeTurn(subject)) return suspects;
+      return dispute ? [] : this.#nextDue(reached, isUnconfirmed);
     });
+  }
+
+  #nextDue(memberIds: readonly MemberId[], isUnconfirmed: boolean): readonly MemberId[] {
+    const nowMs = this.#deps.clock.nowMs();
+    const seenAtMs = this.#seenAtMs;
+    for (const id of memberIds)
+      if (!seenAtMs.has(id)) seenAtMs.set(id, isUnconfirmed ? -Infinity : nowMs);
+    const due = memberIds.find((id) => {
+      const readAtMs = this.#deps.arbiter.readAtMs.get(id) ?? -Infinity;
+      return nowMs >= Math.max(readAtMs + readEveryMs, (seenAtMs.get(id) ?? 0) + firstReadAfterMs);
+    });
+    // If it cannot be compared now, it is tried again in an hour.
+    if (due !== undefined) seenAtMs.set(due, nowMs);
+    return due === undefined ? [] : [due];
   }
 
   /** S36: the same members are read ever less often. */
@@ -91,51 +108,15 @@ export class Review {
     return true;
   }
 
-  async #compare(
-    asked: readonly ReachedMember[],
-    dispute: Dispute | undefined,
-    { lineage, clusterId, voters, signal }: Writer & Seat,
-  ): Promise<void> {
-    const { verdicts, open, onOverruled, onSettled } = this.#deps;
-    const { end, source, entries } = await readLineage(await open(), lineage, signal);
-    if (end === null || openDispute(entries, lineage)?.since.id !== dispute?.since.id) return;
-    const votes = await collectVotes(asked, verifiedPartOf(end), { ...this.#deps, signal });
-    const poll = { votes, voters: voters.length };
-    const [damaged, agreeing] = [damagedIn(poll, dispute), membersThatAgree(poll)];
-    await verdicts.record(damaged, { clusterId, isDamaged: true, signal });
-    if (dispute === undefined)
-      return verdicts.record(agreeing, { clusterId, isDamaged: false, signal });
-    if (agreeing.some((id) => damaged.includes(id))) return onOverruled();
-    // S38: the others may have copied the damaged member, so only an operator can confirm its data.
-    if (verdicts.damagedIn({ clusterId }).some((id) => agreeing.includes(id))) return;
-    const votersThen = votersOf(dispute.since.record.members).map(({ id }) => id);
-    if (!confirmsHistory(poll, votersThen)) return;
-    // S38: a member with the whole earlier history also agrees with a revert to a part of it.
-    const earlierEnd = await lastRevisionBefore(dispute, entries, source);
-    if (end.verified.revision < earlierEnd && (await anyHasReached(asked, earlierEnd, signal)))
-      return;
-    await settleDispute(source.objects, dispute, source);
-    onSettled();
+  async #examine(suspectIds: readonly MemberId[], writer: Writer): Promise<void> {
+    const { arbiter, open, storeOtherHistory, onChanged } = this.#deps;
+    const { signal } = writer;
+    const { judgement, dispute } = (await arbiter.examine({ ...writer, suspectIds })) ?? {};
+    if (judgement?.kind === 'contradicted') await storeOtherHistory(signal);
+    else if (judgement?.kind === 'settled' && dispute) {
+      const { catalogue, keys } = await open();
+      await settleDispute(catalogue.store.objects, dispute, { keys, signal });
+    } else return;
+    onChanged();
   }
-}
-
-/** Returns the last stored revision of the history that a dispute contradicts. */
-async function lastRevisionBefore(
-  { before }: Dispute,
-  entries: Listing['entries'],
-  source: SegmentSource,
-): Promise<number> {
-  if (before === undefined) return 0;
-  const records = historyOf(before, entries).snapshots.map(({ record }) => record);
-  const logs = await listLatestChangeLogs(source.objects, records, source);
-  return Math.max(before.record.revision, lastRevisionIn([...logs.values()].flat()));
-}
-
-async function anyHasReached(
-  members: readonly ReachedMember[],
-  revision: number,
-  signal: AbortSignal,
-) {
-  const statuses = await Promise.all(members.map(({ endpoint }) => endpoint.status({ signal })));
-  return statuses.some((status) => status.revision >= revision);
 }

@@ -1,5 +1,9 @@
-import { judgeNewHistory } from '../../../../machines/backup/disputes.ts';
-import { openDispute, snapshotsOfCluster } from '../../../../machines/backup/graph/open-dispute.ts';
+import { type Evidence, judgeMembers } from '../../../../machines/backup/disputes.ts';
+import {
+  openDispute,
+  snapshotsOfCluster,
+  standingOf,
+} from '../../../../machines/backup/graph/open-dispute.ts';
 import { earlierInSeries } from '../../../../machines/backup/graph/series.ts';
 import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
 import { isBehind, type LogPosition } from '../../../../machines/backup/snapshot-order.ts';
@@ -22,7 +26,8 @@ export interface SnapshotCase extends SegmentSource {
   readonly isRevertRuledOut: boolean;
   /** S30: the backup continues without this snapshot. */
   readonly isOptional?: boolean;
-  readonly isContinuous?: boolean;
+  /** The cluster was built from a restore, which has checked its keys. */
+  readonly isRestored?: boolean;
   /** The last revision of the lineage before that of `history`, if the snapshot starts another. */
   readonly earlierRevision?: number;
   /** Absent for a member that has stopped. */
@@ -33,8 +38,11 @@ interface Scanned {
   readonly keys: KeyDigests;
   readonly sizeBytes: number;
   readonly position: LogPosition;
-  readonly end: StoredEnd;
+  /** Null if the backup has nothing that e2d can read. */
+  readonly end: StoredEnd | null;
 }
+
+export type SnapshotJudgement = Pick<SnapshotRecord, 'contradiction' | 'isUnconfirmed'>;
 
 /**
  * S38: judges a snapshot before it becomes visible, and throws `DamagedMemberError` to prevent that.
@@ -43,65 +51,67 @@ interface Scanned {
 export async function judgeSnapshot(
   scanned: Scanned,
   snapshotCase: SnapshotCase,
-): Promise<Contradiction | undefined> {
+): Promise<SnapshotJudgement> {
   const { keys, sizeBytes, end } = scanned;
-  const { entries, history, isContinuous, isOptional, earlierRevision = 0 } = snapshotCase;
-  const { member, signal } = snapshotCase;
+  const { entries, history, isRestored, earlierRevision = 0, member, signal } = snapshotCase;
   const [newest] = history;
-  if (newest === undefined) return undefined;
-  const open = openDispute(entries, newest.lineage);
-  const snapshotId = open?.snapshotId ?? newest.id;
-  const judged = await judgeContradiction(scanned, { ...snapshotCase, newest, open });
-  // Without a change log, etcd compacts between any two snapshots, and each would cost two reads.
-  const followsGap =
-    isContinuous && !isOptional && digestsIn(end).every(({ revision }) => revision < keys.first);
+  const open = newest && openDispute(entries, newest.lineage);
+  const snapshotId = open?.snapshotId ?? newest?.id;
+  const judged = end && newest && (await judgeContradiction({ ...scanned, end }, snapshotCase));
   // The history may be that of an idle clone, which says nothing about this cluster's later writes.
-  const isOvertaken = earlierRevision > end.point.revision;
-  const needsSecondMember = judged ? !judged.isDisputed : followsGap || isOvertaken;
-  if (member && needsSecondMember) {
-    const snapshot = { endpoint: member.endpoint, keys, sizeBytes, signal };
+  const isVouchedFor = newest
+    ? end !== null &&
+      !(judged || newest.isUnconfirmed || earlierRevision > end.point.revision) &&
+      digestsIn(end).some(({ revision, digest }) => digest !== null && revision >= keys.first)
+    : isRestored;
+  const snapshot = member && { endpoint: member.endpoint, keys, sizeBytes, signal };
+  const second =
+    isVouchedFor || judged?.isDisputed || (open && !judged)
+      ? 'confirmed'
+      : ((snapshot && (await member.arbiter.confirm(snapshot))) ?? 'unconfirmed');
+  await member?.arbiter.noteRead(member.endpoint, signal);
+  const doubt = second === 'confirmed' ? {} : ({ isUnconfirmed: true } as const);
+  if (snapshotId === undefined) return doubt;
+  if (second === 'disputed') {
     const isRevert = judged?.isRevert ?? false;
-    if (await member.arbiter.isDisputedByOthers(snapshot))
-      return { hasMajority: false, isRevert, isDisputed: true, snapshotId };
+    return { contradiction: { hasMajority: false, isRevert, isDisputed: true, snapshotId } };
   }
-  if (judged === undefined || (judged.isRevert && !judged.isDisputed)) return undefined;
-  return { ...judged, snapshotId };
+  if (!judged || (judged.isRevert && !judged.isDisputed)) return doubt;
+  return { ...doubt, contradiction: { ...judged, snapshotId } };
 }
 
-/** Returns undefined if nothing shows that the snapshot contradicts the backup. */
+/** Returns null if nothing shows that the snapshot contradicts the backup. */
 async function judgeContradiction(
-  { keys, position, end }: Scanned,
-  snapshotCase: SnapshotCase & { newest: SnapshotRecord; open: Contradiction | undefined },
-): Promise<Omit<Contradiction, 'snapshotId'> | undefined> {
-  const { entries, history, newest, open, isRevertRuledOut, member, ...source } = snapshotCase;
+  { keys, position, end }: Scanned & { readonly end: StoredEnd },
+  { entries, history, isRevertRuledOut, member, ...source }: SnapshotCase,
+): Promise<Omit<Contradiction, 'snapshotId'> | null> {
   const hasOtherKeys = contradicts(keys, end);
   const isLower = position.revision < end.point.revision;
-  const isKnown = member?.arbiter.heard(member.endpoint, end);
-  if (!(hasOtherKeys || isLower || isKnown)) return undefined;
-  const objection = { end, keys: isLower ? null : keys, open, signal: source.signal };
-  const hearing = await member?.arbiter.ask({ ...objection, endpoint: member.endpoint });
+  const heard = member?.arbiter.heard(member.endpoint, end);
+  // A defragmentation can repair a malformed database.
+  const hasObjected = heard && heard.measurements[0]?.finding !== 'malformed';
+  const [newest] = history;
+  if (newest === undefined || !(hasOtherKeys || isLower || hasObjected)) return null;
+  const wasBehind = isLower || isBehind(position, newest);
+  const objection = { end, keys: wasBehind ? null : keys, signal: source.signal };
+  const alone = { memberId: '', finding: wasBehind ? 'behind' : 'differs', digest: null } as const;
+  const evidence: Evidence = member
+    ? await member.arbiter.ask({ ...objection, endpoint: member.endpoint })
+    : { ...standingOf(entries, newest.lineage), voters: [], measurements: [alone], lowerIds: [] };
   const all = snapshotsOfCluster(entries, newest.lineage).map(({ record }) => record);
   const series = earlierInSeries(entries, newest.lineage).map(({ record }) => record);
-  const wasBehind = isLower || hearing?.wasBehind === true || isBehind(position, newest);
-  // Known damage explains the difference without a revert.
-  const wasDamaged = hearing?.wasDamaged === true;
-  const evidence = {
-    isBehind: wasBehind && !wasDamaged,
-    isRevertRuledOut: isRevertRuledOut || wasDamaged,
+  const judgement = judgeMembers({
+    ...evidence,
+    isRevertRuledOut,
     // Without a difference in the digests, the change log has found one in the changes themselves.
     hasOtherChanges:
       wasBehind ||
       !hasOtherKeys ||
       (await hasOtherChanges(keys, { end, history, series, all }, source)),
-  };
-  const judged = judgeNewHistory(hearing ?? { voters: 1, votes: [] }, evidence, open);
-  // Only a dispute is reviewed later, so the members that the change log missed are asked now.
-  const wereMissed = isKnown && isKnown.votes.length < isKnown.voters;
-  if (member && wereMissed && hasOtherKeys && (judged.hasMajority || !judged.isDisputed)) {
-    const question = { ...objection, endpoint: member.endpoint, isRepeated: true };
-    return judgeNewHistory(await member.arbiter.ask(question), evidence, open);
-  }
-  return judged;
+  });
+  if (judgement.kind !== 'contradicted') return null;
+  const { hasMajority, isRevert, isDisputed } = judgement;
+  return { hasMajority, isRevert, isDisputed };
 }
 
 /**
@@ -110,14 +120,13 @@ async function judgeContradiction(
  */
 export async function judgeUnreadable(
   problem: unknown,
-  end: StoredEnd,
+  end: StoredEnd | null,
   { entries, history: [newest], isOptional, member, signal }: SnapshotCase,
-): Promise<Contradiction | undefined> {
-  if (newest === undefined || !(problem instanceof InvalidDatabase)) return undefined;
-  const read = member && { endpoint: member.endpoint, end, signal };
-  const isShared = read && (await member.arbiter.refuseUnreadable(problem, read));
-  // S30: a fault in e2d's reader must not stop the backup.
-  if (isShared || end.verified.digest === null) return undefined;
+): Promise<SnapshotJudgement> {
+  // S30: if e2d has never read this database, its reader may be at fault.
+  if (!(newest && end?.verified.digest && problem instanceof InvalidDatabase)) return {};
+  const objection = { end, keys: null, isMalformed: true, signal } as const;
+  await member?.arbiter.ask({ ...objection, endpoint: member.endpoint });
   if (isOptional) {
     const message = `Cannot store a snapshot: etcd's database is malformed (${problem.message}).`;
     throw new E2dError(message, {
@@ -127,5 +136,5 @@ export async function judgeUnreadable(
     });
   }
   const { snapshotId = newest.id } = openDispute(entries, newest.lineage) ?? {};
-  return { hasMajority: false, isRevert: false, isDisputed: true, snapshotId };
+  return { contradiction: { hasMajority: false, isRevert: false, isDisputed: true, snapshotId } };
 }

@@ -1,9 +1,13 @@
+import { idsOf } from '../../../../machines/backup/disputes.ts';
 import {
   damagedMembers,
+  damageReport,
   latestVerdicts,
   type MemberVerdict,
   memberVerdictKey,
   settledDisputeKey,
+  type VerdictKind,
+  verdictKinds,
 } from '../../../../machines/backup/verdict-records.ts';
 import type { ClusterId, Member, MemberId } from '../../../../machines/facts.ts';
 import type { Bounds, ObjectStore } from '../../../adapters/object-stores/object-store.ts';
@@ -22,29 +26,46 @@ export class MemberVerdicts {
 
   /** Includes the members of other clusters, and those that have been removed. */
   get damaged(): readonly MemberVerdict[] {
-    return this.#latest.filter(({ isDamaged }) => isDamaged);
+    return this.#latest.filter(({ kind }) => kind !== 'cleared');
   }
 
-  damagedIn({ clusterId }: { readonly clusterId: ClusterId }): readonly MemberId[] {
-    return this.damaged.filter((one) => one.clusterId === clusterId).map((one) => one.memberId);
+  /** Returns a cluster's members whose verdict is at least this strong. */
+  damagedIn(
+    { clusterId }: { readonly clusterId: ClusterId },
+    weakest: VerdictKind = 'suspected',
+  ): readonly MemberId[] {
+    const kinds = verdictKinds.slice(verdictKinds.indexOf(weakest));
+    return idsOf(this.#latest.filter((v) => v.clusterId === clusterId && kinds.includes(v.kind)));
   }
 
   damagedAmong(clusterId: ClusterId | null, members: readonly Member[]): readonly Member[] {
     return damagedMembers(this.#latest, clusterId, members);
   }
 
+  report(clusterId: ClusterId | null, members: readonly Member[]) {
+    return damageReport(this.#latest, clusterId, members);
+  }
+
+  isCertain(cluster: { readonly clusterId: ClusterId }, memberId: MemberId): boolean {
+    return this.damagedIn(cluster, 'damaged').includes(memberId);
+  }
+
   note({ verdicts }: Pick<Listing, 'verdicts'> = {}): void {
     if (verdicts) this.#latest = latestVerdicts([...this.#latest, ...verdicts]);
   }
 
+  /** A verdict is never weakened, except by clearing it. */
   async record(
     memberIds: readonly MemberId[],
-    { clusterId, isDamaged, signal }: Pick<MemberVerdict, 'clusterId' | 'isDamaged'> & Bounds,
+    kind: VerdictKind,
+    { clusterId, signal }: Pick<MemberVerdict, 'clusterId'> & Bounds,
   ): Promise<void> {
     for (const memberId of memberIds) {
-      const last = this.#latest.find((v) => v.clusterId === clusterId && v.memberId === memberId);
-      if ((last?.isDamaged ?? false) === isDamaged) continue;
-      const verdict = { clusterId, memberId, isDamaged, number: (last?.number ?? 0) + 1 };
+      const known = this.#latest.find((v) => v.clusterId === clusterId && v.memberId === memberId);
+      const { kind: last = 'cleared', number = 0 } = known ?? {};
+      const isStronger = verdictKinds.indexOf(kind) > verdictKinds.indexOf(last);
+      if (kind === 'cleared' ? last === kind : !isStronger) continue;
+      const verdict = { clusterId, memberId, number: number + 1, kind };
       if (this.#open) {
         const { catalogue, keys } = await this.#open();
         const name = memberVerdictKey(verdict);

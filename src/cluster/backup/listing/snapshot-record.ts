@@ -83,6 +83,7 @@ export const snapshotRecordSchema = z.object({
       isDisputed: z.boolean(),
     })
     .exactOptional(),
+  isUnconfirmed: z.literal(true).exactOptional(),
   members: z.array(memberSchema),
   requiredSize: z.int().positive(),
   /** A fingerprint of etcd's users and roles. */

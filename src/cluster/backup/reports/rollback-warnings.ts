@@ -84,8 +84,10 @@ function successorWarning(successor: string | null, own: string): string | null 
 
 function rollBackWarning(rollBack: RollBack | null): string | null {
   if (rollBack === null) return null;
-  // S38: without a revert, the earlier history may be the damaged one.
-  if (rollBack.since.record.contradiction?.isRevert === false) return null;
+  // S38: without a revert, or while that is disputed, the earlier history may be the damaged one.
+  const { record: later, isSettled } = rollBack.since;
+  const { isRevert = true, isDisputed } = later.contradiction ?? {};
+  if (!isRevert || (isDisputed && !isSettled)) return null;
   const { id, record } = rollBack.abandoned;
   return (
     `the cluster was rolled back to an older state before ${rollBack.since.record.takenAt}; ` +

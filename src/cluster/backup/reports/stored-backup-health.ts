@@ -15,8 +15,7 @@ import {
   lastOfTimes,
 } from '../../../../machines/backup/last-backup.ts';
 import { type E2dEntry, takenAtMs } from '../../../../machines/backup/snapshot-order.ts';
-import { damagedMembers } from '../../../../machines/backup/verdict-records.ts';
-import { memberName } from '../../../../machines/quorum.ts';
+import { damageReport } from '../../../../machines/backup/verdict-records.ts';
 import type { BackupHealthReport, RestoreTestReport } from '../../../../machines/status-report.ts';
 import type { BackupReader } from '../listing/backup-reader.ts';
 import { listRecentLogs } from '../listing/latest-logs.ts';
@@ -31,7 +30,10 @@ export interface HealthQuery {
   readonly lineage: string | null;
 }
 
-type Disagreement = Pick<BackupHealthReport, 'isDisputed' | 'damagedMembers'>;
+type Disagreement = Pick<
+  BackupHealthReport,
+  'isDisputed' | 'damagedMembers' | 'isDamageProvisional'
+>;
 
 /** The health of one cluster's backup, as far as the backup store alone shows it. */
 export interface StoredBackupHealth
@@ -104,8 +106,7 @@ function disagreementOf([newest]: readonly E2dEntry[], { listing }: BackupReader
   if (newest === undefined) return {};
   const { lineage, clusterId, members } = newest.record;
   if (openDispute(listing.entries, lineage)) return { isDisputed: true };
-  const damaged = damagedMembers(listing.verdicts ?? [], clusterId, members);
-  return damaged.length > 0 ? { damagedMembers: damaged.map(memberName) } : {};
+  return damageReport(listing.verdicts ?? [], clusterId, members);
 }
 
 /** The backup store does not say how often restore tests should run, so none counts as overdue. */

@@ -155,13 +155,14 @@ async function uploadAll(
   await upload.create(uploadMarkerKey(id), jsonBody(uploadMarker), bounds);
   const { packed, revisionAtMost } = await uploadData(upload, id, context);
   const scanned = await context.scanning.finish(recordOf(facts, packed, options));
-  const { proof, isOtherHistory, contradiction, succession, keyCount } = scanned;
+  const { proof, isOtherHistory, contradiction, isUnconfirmed, succession, keyCount } = scanned;
   const past = { ...options.past, ...(isOtherHistory && { changes: { upTo: 0, differ: true } }) };
   const { external } = options.describe;
   const record = {
     ...recordOf(facts, packed, { ...options, past }),
     ...(isOtherHistory && external && { external: withoutSeries(external) }),
     ...(contradiction && { contradiction }),
+    ...(isUnconfirmed && { isUnconfirmed }),
     ...(succession ?? repeatedSuccession(options.past, keyCount)),
     digests: sealProof(proof, id, options.key),
     ...(revisionAtMost > status.revision && { revisionAtMost }),

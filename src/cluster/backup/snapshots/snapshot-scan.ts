@@ -5,12 +5,18 @@ import type {
   SnapshotRecord,
   Succession,
 } from '../../../../machines/backup/snapshot-record.ts';
+import { votersOf } from '../../../../machines/quorum.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import { contradicts } from '../digests/compare-history.ts';
 import type { KeyDigests } from '../digests/key-digests.ts';
 import { type DatabaseScan, databaseScanIn, type ScanDatabase } from '../digests/scan-database.ts';
 import type { StoredEnd } from '../digests/stored-end.ts';
-import { judgeSnapshot, judgeUnreadable, type SnapshotCase } from '../disputes/snapshot-judge.ts';
+import {
+  judgeSnapshot,
+  judgeUnreadable,
+  type SnapshotCase,
+  type SnapshotJudgement,
+} from '../disputes/snapshot-judge.ts';
 
 /** Keeps a snapshot's record far below its size limit. */
 const maxRecordedDigests = 20_000;
@@ -49,6 +55,7 @@ interface ScanResult {
   readonly proof: Proof;
   readonly isOtherHistory: boolean;
   readonly contradiction: Contradiction | undefined;
+  readonly isUnconfirmed: boolean;
   readonly succession: Succession | undefined;
   readonly keyCount: number | null;
 }
@@ -90,11 +97,11 @@ export class SnapshotScan {
     const { id, takenAt, stored } = record;
     const listed = { id, takenAt, storedBytes: stored.sizeBytes, record, proof: null };
     const verdict = await compareWithEarlier?.(
-      { entry: { ...listed, kind: 'e2d' }, keys, mayBeDamaged: judged !== undefined },
+      { entry: { ...listed, kind: 'e2d' }, keys, mayBeDamaged: 'contradiction' in judged },
       signal,
     );
     // S40 comes before S38: another cluster differs from the backup without any damage.
-    const contradiction = verdict?.isOtherCluster ? undefined : judged;
+    const contradiction = verdict?.isOtherCluster ? undefined : judged.contradiction;
     if (this.#failure !== null) onScanFailed?.(this.#failure.problem);
     const first = Math.max(this.#revision, (keys?.revision ?? 0) - maxRecordedDigests);
     const range = keys?.range(first, keys.revision) ?? { first, digests: '' };
@@ -106,6 +113,7 @@ export class SnapshotScan {
       proof: { ...range, ...(run !== undefined && { run }) },
       isOtherHistory,
       contradiction,
+      isUnconfirmed: judged.isUnconfirmed === true && votersOf(record.members).length > 1,
       succession: verdict?.succession,
       keyCount: keys?.keyCount ?? null,
     };
@@ -115,9 +123,9 @@ export class SnapshotScan {
     return this.#scan.discard();
   }
 
-  async #judge(keys: KeyDigests | null, position: LogPosition): Promise<Contradiction | undefined> {
-    const { storedEnd: end, judgedBy } = this.#options;
-    if (!(end && judgedBy)) return undefined;
+  async #judge(keys: KeyDigests | null, position: LogPosition): Promise<SnapshotJudgement> {
+    const { storedEnd: end = null, judgedBy } = this.#options;
+    if (judgedBy === undefined) return {};
     return keys === null
       ? judgeUnreadable(this.#failure?.problem, end, judgedBy)
       : judgeSnapshot({ keys, sizeBytes: this.#sizeBytes, position, end }, judgedBy);

@@ -114,7 +114,7 @@ export async function takeAndUploadSnapshot(
       isRevertRuledOut:
         request.isRevertRuledOut ?? continuesRun(request.run ?? null, storedEnd?.run),
       isOptional: request.trigger === 'request' || request.hasRunningLog === true,
-      isContinuous: config.backupDelayMs !== null,
+      isRestored: parent !== null,
       earlierRevision,
       member: request.arbiter && { endpoint, arbiter: request.arbiter },
     },

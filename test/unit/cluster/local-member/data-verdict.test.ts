@@ -45,7 +45,7 @@ function lateComparison(
     etcd: { ...runningEtcd, recordCompared },
     hasYetToCompare: true,
     belonging: { lineage: 'oak' } as never,
-    host: { dispute, snapshots: null as { compareOutvoted(): Promise<BackupAnswer> } | null },
+    host: { dispute, snapshots: null as { examine(): Promise<unknown> } | null },
   };
   const stopped = new AbortController();
   const verdictAt = dataVerdicts(resources, stopped.signal);
@@ -56,9 +56,19 @@ function lateComparison(
     return { ...verdictAt(probe), goesOn: resources.hasYetToCompare };
   };
   const backupSays = (answer: BackupAnswer) => {
-    const compareOutvoted = vi.fn(async () => answer);
-    resources.host.snapshots = { compareOutvoted };
-    return compareOutvoted;
+    const isOutvoted = (name: string) =>
+      Object.values(hashes).filter((h) => h === hashes[name]).length < 2;
+    const memberIds = members.filter(({ name }) => isOutvoted(name)).map(({ id }) => id);
+    const intact = memberIds.map((memberId) => ({ memberId, finding: 'intact' }));
+    const found = {
+      agrees: { judgement: { kind: 'contradicted' }, measurements: intact },
+      contradicts: { judgement: { kind: 'damaged', memberIds, isProvisional: false } },
+      disputed: { judgement: { kind: 'disputed' }, dispute: {} },
+      unknown: { judgement: { kind: 'damaged', memberIds, isProvisional: true } },
+    }[answer];
+    const examine = vi.fn(async () => ({ seat: { voters: members }, measurements: [], ...found }));
+    resources.host.snapshots = { examine };
+    return examine;
   };
   return { look, backupSays, hashes, hashed, recordCompared, dispute, verdictAt, stopped };
 }

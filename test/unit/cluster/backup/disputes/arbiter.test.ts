@@ -1,5 +1,4 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { confirmsHistory } from '../../../../../machines/backup/disputes.ts';
 import { planRetention } from '../../../../../machines/backup/retention.ts';
 import type { FollowedChanges } from '../../../../../machines/backup/snapshot-facts.ts';
 import { isE2dEntry } from '../../../../../machines/backup/snapshot-order.ts';
@@ -25,13 +24,15 @@ const otherChanges = ['balance=1000', 'price=new', 'job=done'];
 const lower = stored.slice(0, 2);
 
 /** Member 0 has backed up `stored`: its first write in a snapshot, and the rest in a change log. */
-async function backedUp(size: number) {
+async function backedUp(size: number, { isFirstAlone = false } = {}) {
   const etcds = Array.from({ length: size }, () => new ScriptedHistory(stored[0]));
   const members = etcds.map((_, at) => ({
     ...{ id: `${at}`, name: `n${at}`, learner: false },
     ...{ peerUrls: [], clientUrls: [`${at}`] },
   }));
   const clusterIds = etcds.map(() => 'c1');
+  const copies: number[] = [];
+  const raft = { isIdle: false };
   const endpoints = etcds.map(({ endpoint }, at) => ({
     ...endpoint,
     url: `${at}`,
@@ -39,7 +40,11 @@ async function backedUp(size: number) {
       ...(await endpoint.status()),
       memberId: `${at}`,
       clusterId: clusterIds[at],
+      leaderId: '0',
+      // Without an index, no member seems to have skipped writes.
+      ...(raft.isIdle && { raftIndex: 300 }),
     }),
+    wasSentDatabase: async () => copies.includes(at),
     memberList: async () => ({ clusterId: 'c1', members }),
   }));
   const objects = new MemoryStore();
@@ -65,14 +70,14 @@ async function backedUp(size: number) {
     const owner = { lineage: 'oak', endpoint };
     const take = (request = {}) =>
       manager.take({ ...owner, trigger: 'interval', requiredSize: size, ...request }, signal);
+    const parts = { open, scan, arbiter: manager.arbiter, onChanged() {} };
+    const storeOtherHistory = () => take({ trigger: 'request' });
+    const review = new Review({ ...deps, ...parts, storeOtherHistory });
     let state: FollowedChanges | undefined;
     return {
       manager,
       take,
-      compareOutvoted: (outvoted = endpoint) => {
-        const majority = endpoints.filter((other) => other !== endpoint);
-        return manager.compareOutvoted('oak', { outvoted: [outvoted], majority }, signal);
-      },
+      examine: async () => (await manager.examine({ ...owner, signal }))?.judgement,
       async follow() {
         const taken = await take({ mayContinue: true, startsLog: true });
         state = undefined;
@@ -88,26 +93,19 @@ async function backedUp(size: number) {
         return manager.storeChanges(signal, { areLast: false });
       },
       async review() {
-        const { verdicts } = manager.arbiter;
-        const review = new Review({
-          ...deps,
-          open,
-          scan,
-          verdicts,
-          onOverruled() {},
-          onSettled() {},
-        });
         await review.start(await catalogue.list({ signal }), { ...owner, signal });
       },
     };
   };
   const first = writerAt(0, 'first');
+  clusterIds.fill(isFirstAlone ? 'c2' : 'c1', 1);
   await first.follow();
+  clusterIds.fill('c1');
   await first.store(...stored.slice(1));
   await first.manager.storeReceived(signal);
   const entries = async () => (await catalogue.list({ signal })).entries.filter(isE2dEntry);
   return {
-    ...{ config, objects, etcds, endpoints, members, clusterIds, writerAt, entries },
+    ...{ config, objects, etcds, endpoints, members, clusterIds, copies, raft, writerAt, entries },
     set(...histories: string[][]) {
       for (const [at, writes] of histories.entries()) etcds[at].writes = [...writes];
     },
@@ -130,6 +128,7 @@ async function backedUp(size: number) {
 const continued = { history: 0, verdicts: ['1/1-damaged'], asks: false, offersUndo: false };
 const reverted = { history: 1, verdicts: [], asks: false, offersUndo: true };
 const disputed = { history: 1, verdicts: [], asks: true, offersUndo: false };
+const damage = (id: string) => ({ kind: 'damaged', memberIds: [id], isProvisional: false });
 const contradictions = [[damaged], [otherChanges], [lower]];
 const unreadable = [brokenPage, ...stored.slice(1)];
 const defects = [...contradictions, [unreadable]];
@@ -157,13 +156,9 @@ test.each([
   ['all are behind', [lower, lower, lower], reverted],
   ['all have other changes', [otherChanges, otherChanges, otherChanges], reverted],
   ['some have caught up', [otherChanges.slice(0, 2), otherChanges, otherChanges], reverted],
-  ['one was not reverted', [lower, lower, stored], { ...disputed, offersUndo: true }],
+  ['one was not reverted', [lower, lower, stored], disputed],
   ['one has the first snapshot', [damaged, damaged, stored], disputed],
-  [
-    'one differs from all',
-    [damaged, otherChanges, otherChanges],
-    { ...reverted, verdicts: ['0/1-damaged'] },
-  ],
+  ['one differs from all', [damaged, otherChanges, otherChanges], disputed],
 ])('S38: the majority contradicts the backup, and %s', async (_, histories, expected) => {
   const { set, writerAt, outcome } = await backedUp(3);
   set(...histories);
@@ -206,8 +201,10 @@ test.each(unvouched)(
   'S38: a second member shows damage after %s',
   async (_, intact, wrong, compacted, expected) => {
     const { writerAt, outcome, entries } = await threeAfter(compacted, intact, wrong, intact);
-    await writerAt(1).take();
-    expect(await outcome()).toEqual({ ...expected, verdicts: ['1/1-damaged'] });
+    const writer = writerAt(1);
+    await writer.take();
+    await writer.review();
+    expect(await outcome()).toEqual({ ...expected, verdicts: ['1/1-differs', '1/2-damaged'] });
     expect(await entries()).toHaveLength(2);
   },
 );
@@ -215,7 +212,7 @@ test.each(unvouched)(
 test.each([
   ['a revert', lower, 0, {}, [1, 1, 0]],
   ['a compaction', later(stored), 5, {}, [1, 1, 0]],
-  ['a compaction, for an operator', later(stored), 5, { trigger: 'request' }, [1, 0, 0]],
+  ['a compaction, for an operator', later(stored), 5, { trigger: 'request' }, [1, 1, 0]],
   ['a compaction of stored revisions', later(stored), 4, {}, [1, 0, 0]],
   ['a restart', later(stored), 0, {}, [1, 0, 0]],
 ])('S36: the members that a snapshot reads after %s', async (_, all, compacted, request, count) => {
@@ -224,17 +221,26 @@ test.each([
   expect(reads()).toEqual(count);
 });
 
-test('S36: without continuous backup, a compaction causes no second read', async () => {
+test('S38: without continuous backup, a compaction causes a second read too', async () => {
   const { config, writerAt, reads } = await threeAfter(5, ...Array(3).fill(later(stored)));
   Object.assign(config, { backupDelayMs: null });
   await writerAt(0).take();
-  expect(reads()).toEqual([1, 0, 0]);
+  expect(reads()).toEqual([1, 1, 0]);
 });
 
 test('S38: a third member confirms a snapshot that the second one contradicts', async () => {
   const { writerAt, outcome } = await threeAfter(0, lower, lowerAndDamaged, lower);
   await writerAt(0).take();
-  expect(await outcome()).toEqual(reverted);
+  expect(await outcome()).toEqual({ ...reverted, verdicts: ['1/1-suspected'] });
+});
+
+test('S38: a known copy neither confirms a snapshot nor outvotes it', async () => {
+  for (const third of [later(damaged), later(stored)]) {
+    const { copies, writerAt, outcome } = await threeAfter(5, later(damaged), later(stored), third);
+    copies.push(2);
+    await writerAt(0).take();
+    expect(await outcome()).toMatchObject({ asks: true, offersUndo: false });
+  }
 });
 
 test('S38: two members that differ start a dispute, which the third one ends', async () => {
@@ -242,11 +248,11 @@ test('S38: two members that differ start a dispute, which the third one ends', a
   clusterIds.fill('c2', 2);
   const writer = writerAt(0);
   await writer.take();
-  expect(await outcome()).toMatchObject({ asks: true, verdicts: [] });
+  expect(await outcome()).toMatchObject({ asks: true, verdicts: ['1/1-suspected'] });
   clusterIds.fill('c1');
   await writer.review();
-  await writer.take();
-  expect(await outcome()).toMatchObject({ asks: false, verdicts: ['0/1-damaged'] });
+  expect(await outcome()).toMatchObject({ asks: false });
+  expect(await writer.examine()).toEqual(damage('0'));
 });
 
 test('S30: a snapshot stops waiting for a second member', async () => {
@@ -270,9 +276,9 @@ test('S38: another cluster has no vote, and the members overrule a dispute later
   expect(await outcome()).toEqual(disputed);
   clusterIds.fill('c1');
   await writer.review();
-  await expect.poll(outcome, patience).toEqual({ ...disputed, verdicts: ['0/1-damaged'] });
-  await writer.take();
-  expect(await outcome()).toEqual({ ...continued, history: 2, verdicts: ['0/1-damaged'] });
+  await writer.review();
+  const verdicts = ['0/1-differs', '0/2-damaged'];
+  expect(await outcome()).toEqual({ ...continued, history: 2, verdicts });
 });
 
 test('S38: a snapshot asks the members that its change log could not reach', async () => {
@@ -286,15 +292,15 @@ test('S38: a snapshot asks the members that its change log could not reach', asy
   expect(await outcome()).toMatchObject({ asks: false, verdicts: ['0/1-damaged'] });
 });
 
-test('S38: a member that has become unreachable keeps its vote', async () => {
+test('S38: a member that has become unreachable keeps its measurement', async () => {
   const { set, clusterIds, writerAt, outcome } = await backedUp(3);
-  set(damaged, otherChanges, otherChanges);
+  set(otherChanges, otherChanges, otherChanges);
   clusterIds[2] = 'c2';
   const writer = writerAt(0);
   await writer.follow();
   clusterIds.splice(1, 2, 'c2', 'c1');
   await writer.take();
-  expect(await outcome()).toMatchObject({ verdicts: ['0/1-damaged'] });
+  expect(await outcome()).toEqual(reverted);
 });
 
 test('S28: a dispute ends when all members confirm the new history', async () => {
@@ -318,7 +324,7 @@ test.each(contradictions)('S38: only the damaged member is left: %j', async (wri
   expect(await outcome()).toEqual({ ...disputed, verdicts: ['1/1-damaged'] });
 });
 
-test('S38: a dispute lasts while a member has the writes that the others lost', async () => {
+test('S38: a dispute lasts although the only intact member has copied the others', async () => {
   const { set, writerAt, outcome } = await backedUp(3);
   set(lower, lower, stored);
   const writer = writerAt(0);
@@ -326,23 +332,35 @@ test('S38: a dispute lasts while a member has the writes that the others lost', 
   await writer.review();
   expect(await outcome()).toMatchObject({ asks: true });
   set(lower, lower, lower);
-  await writer.review();
-  expect(await outcome()).toMatchObject({ asks: false });
+  await writerAt(0).review();
+  expect(await writer.examine()).toEqual({ kind: 'disputed' });
+  expect(await outcome()).toEqual(disputed);
 });
 
-test('S30: a database that e2d cannot read on most members is still backed up', async () => {
+test('S38: malformed databases are no majority', async () => {
   const { set, writerAt, outcome } = await backedUp(3);
   set(unreadable, unreadable);
   await expect(writerAt(1).take()).resolves.toMatchObject({ kind: 'taken' });
-  expect(await outcome()).toEqual({ ...continued, verdicts: [] });
+  expect(await outcome()).toEqual({ ...continued, verdicts: ['0/1-differs', '1/1-differs'] });
 });
 
-test('S38: one intact member is enough to replace a malformed database', async () => {
-  const { set, clusterIds, writerAt, outcome } = await backedUp(3);
-  set(stored, unreadable);
-  clusterIds.fill('c2', 2);
+test('S30, S38: if all databases are malformed, the snapshot starts a dispute', async () => {
+  const { set, writerAt, outcome } = await backedUp(3);
+  set(unreadable, unreadable, unreadable);
   await writerAt(1).take();
-  expect(await outcome()).toEqual(continued);
+  expect(await outcome()).toEqual(disputed);
+});
+
+test.each(defects)('S38: one intact member continues the backup: %j', async (writes) => {
+  const { set, clusterIds, writerAt, outcome } = await backedUp(3);
+  set(stored, writes);
+  clusterIds.fill('c2', 2);
+  const writer = writerAt(1);
+  await writer.take();
+  expect(await outcome()).toEqual({ ...continued, verdicts: ['1/1-differs'] });
+  clusterIds.fill('c1');
+  await writer.review();
+  expect(await outcome()).toEqual({ ...continued, verdicts: ['1/1-differs', '1/2-damaged'] });
 });
 
 test('S38: the only database is malformed, and the change log continues without it', async () => {
@@ -397,38 +415,132 @@ test('S28: a missing voter ends the dispute if it returns with the majority’s 
   expect(await outcome()).toEqual(reverted);
 });
 
-test.each([
-  ['agrees', stored, damaged, 0],
-  ['contradicts', damaged, stored, 0],
-  ['contradicts', lower, stored, 0],
-  ['unknown', lower, damaged.slice(0, 2), 0],
-  ['agrees', stored, unreadable, 0],
-  ['unknown', [...stored, 'new=wrong'], [...stored, 'new=right'], 0],
-  ['unknown', later(damaged), later(stored), 5],
-])(
-  'S38: the backup answers "%s" for an outvoted member with %j against %j',
-  async (answer, writes, majority, compacted) => {
-    const { writerAt } = await threeAfter(compacted, writes, majority, majority);
-    expect(await writerAt(0).compareOutvoted()).toBe(answer);
-  },
-);
-
-test('S1: the backup does not speak against an outvoted member that may be lagging', async () => {
-  const { writerAt, endpoints } = await threeAfter(0, lower, stored, stored);
-  const cutOff = { ...endpoints[0], linearizableRead: () => Promise.reject(new Error('timeout')) };
-  expect(await writerAt(0).compareOutvoted(cutOff)).toBe('unknown');
+test('S1: a member without quorum is not measured, because it may be lagging', async () => {
+  const { writerAt, endpoints } = await threeAfter(0, stored, lower, stored);
+  endpoints[1].linearizableRead = () => Promise.reject(new Error('timeout'));
+  expect(await writerAt(0).examine()).toEqual({ kind: 'intact' });
 });
 
-test('S38: a disputed history does not speak against an outvoted member', async () => {
-  const { writerAt } = await threeAfter(0, damaged, damaged, stored);
+test('S38: a disputed history condemns nobody, and the backup follows it', async () => {
+  const { writerAt, outcome } = await threeAfter(0, damaged, damaged, stored);
   await writerAt(0).take();
-  expect(await writerAt(2).compareOutvoted()).toBe('disputed');
+  const writer = writerAt(2);
+  expect(await writer.examine()).toEqual({ kind: 'disputed' });
+  expect(await writer.follow()).toMatchObject({ verifiedRevision: 4 });
+  expect(await outcome()).toEqual(disputed);
 });
 
-test('S38: copies do not confirm a disputed history', () => {
-  const votes = ['a', 'b', 'c'].map((memberId) => ({ memberId, agrees: true, digest: 'x' }));
-  expect(confirmsHistory({ voters: 3, votes }, ['a'])).toBe(false);
-  expect(confirmsHistory({ voters: 3, votes }, ['a', 'b', 'gone'])).toBe(true);
+test('S38: a lower revision at the same applied index makes the writer look', async () => {
+  const { raft, writerAt, outcome, reads } = await threeAfter(0, stored, lower, stored);
+  const writer = writerAt(0);
+  await writer.review();
+  expect(reads(), 'a member that lags is not read').toEqual([0, 0, 0]);
+  raft.isIdle = true;
+  await writer.review();
+  expect(await outcome()).toEqual(continued);
+});
+
+test('S38: the backup has followed a member that skipped writes', async () => {
+  const { raft, writerAt, outcome } = await threeAfter(0, stored, later(otherChanges), stored);
+  raft.isIdle = true;
+  await writerAt(0, 'first').review();
+  expect(await outcome()).toEqual({ ...disputed, verdicts: ['1/1-suspected'] });
+});
+
+function withClock() {
+  const time = { aheadMs: 0 };
+  const nowMs = clock.nowMs.bind(clock);
+  const spy = vi.spyOn(clock, 'nowMs').mockImplementation(() => nowMs() + time.aheadMs);
+  onTestFinished(() => spy.mockRestore());
+  return (hours: number) => {
+    time.aheadMs += hours * 3_600_000;
+  };
+}
+
+test('S38: each member is read daily, one at a time, and a snapshot counts', async () => {
+  const wait = withClock();
+  const { set, writerAt, outcome, reads } = await threeAfter(0, stored, stored, stored);
+  const writer = writerAt(0);
+  const readsAfter = async (hours: number) => {
+    wait(hours);
+    await writer.review();
+    return reads();
+  };
+  await writer.take({ replaces: (await writer.take()).id });
+  const [own] = reads();
+  expect(await readsAfter(0)).toEqual([own, 0, 0]);
+  expect(await readsAfter(1)).toEqual([own, 1, 0]);
+  expect(await readsAfter(0)).toEqual([own, 1, 1]);
+  expect(await readsAfter(20)).toEqual([own, 1, 1]);
+  set(stored, damaged);
+  await readsAfter(2);
+  await readsAfter(0);
+  expect(await outcome()).toEqual(continued);
+});
+
+test.each([
+  ['both others differ', [stored, damaged, damaged], []],
+  ['the only other one differs', [stored, damaged, stored], [2]],
+])('S38: an unconfirmed history condemns nobody if %s', async (_, histories, missing) => {
+  const { set, clusterIds, writerAt, outcome } = await backedUp(3, { isFirstAlone: true });
+  set(...histories);
+  for (const at of missing) clusterIds[at] = 'c2';
+  const writer = writerAt(0, 'first');
+  await writer.review();
+  await writer.review();
+  const { verdicts, ...rest } = await outcome();
+  expect({ ...rest, verdicts: verdicts.filter((one) => /damaged|differs/.test(one)) }).toEqual(
+    disputed,
+  );
+});
+
+test('S30: if only a damaged member answers, the backup continues in a dispute', async () => {
+  const wait = withClock();
+  const { set, clusterIds, writerAt, outcome } = await backedUp(3);
+  set(stored, damaged);
+  const writer = writerAt(1);
+  await writer.take();
+  clusterIds.splice(0, 3, 'c2', 'c1', 'c2');
+  await expect(writer.take()).rejects.toThrow('needs another member');
+  wait(0.02);
+  await expect(writer.take()).rejects.toThrow('needs another member');
+  await writer.take();
+  expect(await outcome()).toEqual({ ...disputed, verdicts: ['1/1-damaged'] });
+  clusterIds.fill('c1');
+  await writer.review();
+  expect(await outcome()).toMatchObject({ history: 2, asks: false, offersUndo: false });
+});
+
+test.each([
+  ['an intact leader', [stored, stored, stored], false, []],
+  ['a damaged leader', [damaged, stored, damaged], true, ['0/1-differs']],
+  ['a leader that skipped writes', [lower, stored, lower], true, ['0/1-differs']],
+  ['a leader, and was damaged since', [stored, stored, damaged], true, []],
+  ['a leader after a revert', [lower, lower, lower], false, []],
+])('S38: a learner has copied %s', async (_, histories, isDamaged, verdicts) => {
+  const { members, endpoints, writerAt, outcome, reads } = await threeAfter(0, ...histories);
+  members[2].learner = true;
+  const learner = { endpoint: endpoints[2], voters: members.slice(0, 2), signal };
+  expect(await writerAt(2).manager.isDamagedCopy(learner)).toBe(isDamaged);
+  expect(await outcome()).toMatchObject({ verdicts });
+  if (histories.every((one) => one === stored)) expect(reads()).toEqual([0, 0, 1]);
+});
+
+test('S38: the leader stands in for a learner that cannot send its database', async () => {
+  const { members, endpoints, writerAt } = await threeAfter(0, damaged, stored, damaged);
+  members[2].learner = true;
+  endpoints[2].snapshot = () => Promise.reject(new Error('rpc not supported for learner'));
+  const learner = { endpoint: endpoints[2], voters: members.slice(0, 2), signal };
+  expect(await writerAt(2).manager.isDamagedCopy(learner)).toBe(true);
+});
+
+test('S19: a learner is promoted if the backup store is down', async () => {
+  const { members, endpoints, objects, writerAt } = await threeAfter(0, damaged, stored, damaged);
+  vi.spyOn(objects, 'list').mockImplementation(() => {
+    throw new Error('connection refused');
+  });
+  const learner = { endpoint: endpoints[2], voters: members.slice(0, 2), signal };
+  expect(await writerAt(2).manager.isDamagedCopy(learner)).toBe(false);
 });
 
 test('S28: a member whose damaged key was overwritten is cleared', async () => {
@@ -460,7 +572,7 @@ test('S38: a stopped member does not replace the backup with damaged data', asyn
   const { set, writerAt, outcome, saveStopped } = await backedUp(3);
   set(stored, damaged);
   await writerAt(1).take();
-  await expect(saveStopped(1)).rejects.toThrow('differs from the majority');
+  await expect(saveStopped(1)).rejects.toThrow('is damaged');
   set(otherChanges);
   await saveStopped(0);
   expect(await outcome()).toMatchObject({ history: 1, asks: true });
