@@ -103,8 +103,8 @@ describe.each(releasesSince060)('the backup records of %s', (release) => {
       const { clusterId, damagedMemberId: memberId, latest } = recorded[`${kind}-replacement`];
       const store = openStore(release, `${kind}-replacement`, keyOf(kind));
       expect((await store.list()).verdicts).toEqual([
-        { clusterId, memberId, number: 1, isDamaged: true },
-        { clusterId, memberId, number: 2, isDamaged: false },
+        { clusterId, memberId, number: 1, kind: 'damaged' },
+        { clusterId, memberId, number: 2, kind: 'cleared' },
       ]);
       await store.expectRestored('latest', latest);
     });

@@ -288,7 +288,8 @@ export class Arbiter {
   async #judge(evidence: Evidence, { seat, signal }: Inquiry): Promise<Judgement> {
     const judgement = judgeMembers(evidence);
     const [intactIds, where] = [idsOf(evidence.measurements.filter(isIntact)), { ...seat, signal }];
-    if (intactIds.some((id) => id !== this.#lastResortId)) this.#lastResortId = null;
+    const usable = judgement.kind === 'contradicted' ? judgement.sourceIds : intactIds;
+    if (usable.some((id) => id !== this.#lastResortId)) this.#lastResortId = null;
     this.sides.clear();
     if (judgement.kind === 'damaged') {
       const verdict = judgement.isProvisional ? 'differs' : 'damaged';
@@ -298,7 +299,6 @@ export class Arbiter {
       await this.verdicts.record(intactIds, 'cleared', where);
       return judgement;
     }
-    const usable = judgement.kind === 'contradicted' ? judgement.sourceIds : intactIds;
     const measuredIds = idsOf(evidence.measurements);
     for (const id of measuredIds) this.sides.set(id, usable.includes(id));
     // The others are measured again once the majority's history is stored.

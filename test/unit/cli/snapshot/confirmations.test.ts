@@ -89,7 +89,7 @@ test('S34, S38: with encryption, only markers that the key has signed count', as
     const { entries, verdicts, retiredKeys } = await catalogue.list({ signal });
     return [!openDispute(entries, 'oak'), verdicts !== undefined, retiredKeys !== undefined];
   };
-  const verdict = { clusterId: 'c1', memberId: 'b', number: 1, isDamaged: true };
+  const verdict = { clusterId: 'c1', memberId: 'b', number: 1, kind: 'damaged' };
   const forged = [
     settledDisputeKey(before.id),
     memberVerdictKey(verdict),
@@ -110,7 +110,7 @@ test('S34, S38: with encryption, only markers that the key has signed count', as
     expect((await callE2d(...args)).err).toContain('Cannot sign the confirmation');
     expect((await callE2d(...args, '--snapshot-decryption-key-file', keyFile)).exit).toBe(0);
   }
-  await new MemberVerdicts(async () => node).record(['b'], { ...verdict, signal });
+  await new MemberVerdicts(async () => node).record(['b'], 'damaged', { ...verdict, signal });
   expect(await counted()).toEqual([true, true, true]);
   expect(await counted(reader)).toEqual([true, true, true]);
 });

@@ -130,7 +130,7 @@ test.each([
 
 test.each([
   [[], 'If they were replaced'],
-  [['a'], 'The data at a differs'],
+  [['a'], 'The data at a is damaged'],
 ])(
   'S38: if the endpoints %j are damaged and the rest down, e2d logs "%s"',
   async (damaged, why) => {

@@ -97,7 +97,7 @@ test('S38: a recovery prefers intact sources to a damaged member, and warns', as
   const members = ['a', 'b'].map((id) => ({ ...voter, id, name: id }));
   const { lineage } = store.snapshot(10, { clusterId, members });
   store.objects.put(
-    memberVerdictKey({ clusterId, memberId: 'a', number: 1, isDamaged: true }),
+    memberVerdictKey({ clusterId, memberId: 'a', number: 1, kind: 'damaged' }),
     '{}',
   );
   const cluster = { ...surveying.cluster, id: clusterId, lineage };

@@ -483,6 +483,18 @@ describe('etcd', () => {
     expect(JSON.stringify(run.snapshot.value)).toContain('condemning');
   });
 
+  test('S38: a damaged leader transfers leadership to a member that is not damaged', () => {
+    const leading = { leaderId: 'ma' };
+    const all = Object.fromEntries(members.map(({ id, name }) => [id, status(name, leading)]));
+    const run = settledVoter().send(observed(0, { members, statuses: all }));
+    run.send(gossip(peer('b', { isDamaged: true }), peer('c')));
+    run.send(probed({ status: status('a', leading), isDamaged: true }));
+    expect(run.input('handOverLeadership', 'giveUpLeadership').passedBy).toEqual(['mb']);
+    run.fails('giveUpLeadership');
+    run.send(probed({ status: status('a', { leaderId: 'mc' }), isDamaged: true }));
+    expect(run.elapse('refusalRetry').state).toContain('standing.voting');
+  });
+
   test('S2: skips the data comparison for one start after an inconclusive one', () => {
     const run = settledVoter().send(exited('disputed-data')).elapse('restartBackoff');
     expect(run.input('launchEtcd').launch).toMatchObject({ isRestored: true, isDisputed: true });
@@ -641,6 +653,15 @@ describe('standing', () => {
       kind: 'promote',
       memberId: 'mnew',
     });
+  });
+
+  test('S38: a learner waits for its comparison with the backup, and a damaged one is stopped', () => {
+    const status = learnerStatus;
+    const run = learner().send(probed({ status, copyCheck: 'pending' }));
+    run.send(observed(0, seen(50))).send(observed(100, seen(50)));
+    expect(run.state).toContain('standing.learning');
+    run.send(probed({ status, copyCheck: 'damaged' }));
+    expect(JSON.stringify(run.snapshot.value)).toContain('condemning');
   });
 
   test('a learner that falls behind restarts its promotion timer', () => {

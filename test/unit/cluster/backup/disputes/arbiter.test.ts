@@ -506,6 +506,8 @@ test('S30: if only a damaged member answers, the backup continues in a dispute',
   await expect(writer.take()).rejects.toThrow('needs another member');
   await writer.take();
   expect(await outcome()).toEqual({ ...disputed, verdicts: ['1/1-damaged'] });
+  await writer.take({ replaces: (await writer.take()).id });
+  expect(await outcome()).toEqual({ ...disputed, verdicts: ['1/1-damaged'] });
   clusterIds.fill('c1');
   await writer.review();
   expect(await outcome()).toMatchObject({ history: 2, asks: false, offersUndo: false });

@@ -156,12 +156,12 @@ test('S38: the backup is unhealthy while a member counts as damaged', async () =
   const voter = { learner: false, peerUrls: [], clientUrls: [] };
   const members = ['a', 'b', 'c'].map((id) => ({ ...voter, id, name: id }));
   store.snapshot(10, { clusterId: 'c1', members });
-  const verdict = { clusterId: 'c1', memberId: 'b', number: 1, isDamaged: true };
+  const verdict = { clusterId: 'c1', memberId: 'b', number: 1, kind: 'damaged' };
   store.objects.put(memberVerdictKey(verdict), '{}');
   expect((await checkAt(store, 30)).text).toMatch(
     /UNHEALTHY.*\n.*the data of b is damaged.*on a machine that writes the backup/,
   );
-  store.objects.put(memberVerdictKey({ ...verdict, number: 2, isDamaged: false }), '{}');
+  store.objects.put(memberVerdictKey({ ...verdict, number: 2, kind: 'cleared' }), '{}');
   expect(await checkAt(store, 30)).toMatchObject({ healthy: true });
 });
 
