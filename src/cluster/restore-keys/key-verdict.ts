@@ -6,7 +6,12 @@ import {
   isKubernetesValue,
   isMarkedForDeletion,
 } from '../../adapters/kubernetes/object-summary.ts';
-import { isKubernetesKey, isStoppedWhenMarked } from '../../adapters/kubernetes/undo-rules.ts';
+import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
+import {
+  isKubernetesKey,
+  isReplaceable,
+  isStoppedWhenMarked,
+} from '../../adapters/kubernetes/undo-rules.ts';
 import { contentAt } from '../../adapters/kubernetes/value-content.ts';
 import { overwriteOnlyIt } from './advice.ts';
 import type {
@@ -113,7 +118,7 @@ async function checkUndo(
   { key, stored, live }: Compared,
   found: LiveValue | undefined,
   outcome: Outcome,
-  { selector: { root }, overwrite, deletesCreated }: RestoreOptions,
+  { selector: { root, isExplicit }, overwrite, deletesCreated }: RestoreOptions,
 ): Promise<Verdict | null> {
   const { isCreated, isDependent, laterChange } = outcome;
   const now = await liveDigestOf(key, found, root);
@@ -140,6 +145,10 @@ async function checkUndo(
   if (live && isMarkedForDeletion(live) && isStoppedWhenMarked(key, root))
     return stillDeleting(key, live, root);
   if (isUntouched || overwrite) return null;
+  // A controller can create its dependents again while it is being deleted, so they go twice.
+  const resource = parseObjectKey(key, root)?.resource ?? '';
+  if (live === undefined && !isExplicit(key) && isReplaceable(resource, stored.object))
+    return skip('recreated');
   return conflict(conflictMessage({ key, stored, live }, outcome));
 }
 

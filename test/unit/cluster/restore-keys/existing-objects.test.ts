@@ -482,6 +482,24 @@ describe('S37: the advice', () => {
   });
 });
 
+test('a ReplicaSet that was deleted twice is left to its controller, unlike a Secret', async () => {
+  const keys = ['replicasets/shop/old', 'secrets/shop/token'];
+  const laterChange = { kind: 'delete', revision: 9, time: '', likelyWriter: null } as const;
+  const deleted = {
+    digest: null,
+    isMarked: false,
+    isCreated: false,
+    isDependent: true,
+    laterChange,
+  };
+  const { outcome } = await plan(
+    Object.fromEntries(keys.map((key) => [key, ownedBy(web)])),
+    { [web]: deployment('good'), 'namespaces/shop': {} },
+    { outcomes: new Map(keys.map((key) => [`/registry/${key}`, deleted])) },
+  );
+  expect(keys.map(outcome)).toEqual(['recreated', 'conflict']);
+});
+
 test('the APIService of a definition is left to the API server', async () => {
   const [own, other] = ['v1.a.io', 'v1.b.io'].map(
     (name) => `apiregistration.k8s.io/apiservices/${name}`,
