@@ -23,7 +23,8 @@ const droppedFlags = [
 
 /**
  * Gives the command that reverts an undo, because the list may fold its writes away as routine.
- * There is none if the undo only brought Kubernetes objects back, which no undo deletes (S39).
+ * There is none if the undo only created Kubernetes objects or cancelled a deletion, because no
+ * undo deletes an object (S39).
  */
 export function describeWayBack(
   planned: readonly PlannedKey[],
@@ -33,8 +34,8 @@ export function describeWayBack(
   const written = planned.filter((one) => isWritten(one) && one.writtenAt !== undefined);
   const isNewObject = ({ key, stored, verdict }: PlannedKey) =>
     verdict.action === 'create' && mayBelongToKubernetes(key, stored, root);
-  if (written.every((one) => isNewObject(one) || cancelsDeletion(one))) return '';
-  const oneWay = written.find((one) => one.isOneWay || cancelsDeletion(one));
+  if (written.every(isNewObject) || written.some(cancelsDeletion)) return '';
+  const oneWay = written.find(({ isOneWay }) => isOneWay);
   if (oneWay !== undefined)
     return `e2d cannot revert this undo for ${printableKey(oneWay.key)}. Use kubectl for that.\n`;
   const revisions = [...new Set(written.map(({ writtenAt }) => Number(writtenAt)))];

@@ -164,7 +164,7 @@ function conflictMessage({ key, stored, live }: Compared, { deletedAt }: Outcome
     stored.encryptionKey === undefined
       ? ''
       : ' It is encrypted, so that may be only its status. If that write is a part of the mistake, pass its ID too.';
-  return `It was changed again since, and that change stays.${hidden} To discard it, ${overwriteOnlyIt}.`;
+  return `It was changed again since, and that change stays.${hidden} To discard the change, ${overwriteOnlyIt}.`;
 }
 
 async function liveDigestOf(key: string, found: LiveValue | undefined, root: string) {

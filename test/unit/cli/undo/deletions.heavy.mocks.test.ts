@@ -150,7 +150,8 @@ describe('S39: a good edit', () => {
   ])('stays if it was made during a deletion that %s', async (_, changes) => {
     const { undo, written } = await clusterAfter(old, changes);
     expect((await undo('10..11', '--overwrite', '--dry-run')).text).toContain('will be discarded');
-    expect(await undo('10..11', '--yes')).toMatchObject({ exit: 0 });
+    const text = expect.not.stringContaining('revert this undo');
+    expect(await undo('10..11', '--yes')).toMatchObject({ exit: 0, text });
     expect(JSON.parse(written[key] ?? '')).toEqual(JSON.parse(both));
   });
 
