@@ -1,5 +1,5 @@
 import type { Member, MemberId } from '../facts.ts';
-import { problemOf, problemPhrases } from '../member-health.ts';
+import { hasLowerRevision, problemOf, problemPhrases } from '../member-health.ts';
 import { healthyVoters, isNodeOfMember, learnersOf, memberName, votersOf } from '../quorum.ts';
 import type { Refusal } from '../rules.ts';
 import { quotedCommand } from '../suggested-command.ts';
@@ -47,18 +47,24 @@ export function refuseWhileDamaged(
   { newlyTrusted }: TrustReport,
   knownDamaged: readonly Member[],
 ): Refusal | null {
-  const [damaged] = [...knownDamaged, ...damagedInGossip(members, peers)];
+  // One probe can be wrong, which only delays the restart until the next.
+  const lower = members.filter(({ id }) => {
+    const status = statuses[id];
+    return status !== undefined && hasLowerRevision(status, Object.values(statuses));
+  });
+  const [damaged] = [...knownDamaged, ...damagedInGossip(members, peers), ...lower];
   if (damaged === undefined) return null;
   const healthy = healthyVoters(members, statuses);
   if (newlyTrusted.some((id) => !healthy.some((voter) => voter.id === id))) return null;
   const name = memberName(damaged);
-  return { rule: 'S38', sentence: `the data of ${name} is damaged. ${damageRemedy(name)}` };
+  return { rule: 'S38', sentence: `the data of ${name} seems damaged. ${damageRemedy(name)}` };
 }
 
 /** S28: a new member may need the settings that wait, so the damaged one can also just leave. */
 export function damageRemedy(name: string): string {
   return (
-    `Run ${quotedCommand('node', 'replace', name)}. If it cannot rejoin before the restarts, ` +
+    `If "e2d etcd check" confirms that, run ${quotedCommand('node', 'replace', name)}. ` +
+    'If it cannot rejoin before the restarts, ' +
     `run ${quotedCommand('node', 'leave', name)}, ` +
     `and ${quotedCommand('node', 'return', name)} after them`
   );

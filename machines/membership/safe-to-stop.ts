@@ -27,8 +27,7 @@ export function safeToStopOneOf(health: VoterHealth): {
   if (quorumMargin(healthy, voters) >= 1) {
     if (health.isDisputed)
       return { safe: false, reason: 'the backup is disputed, so a member may be damaged' };
-    if (damaged)
-      return { safe: false, reason: `the data of ${damaged} is damaged, so replace it first` };
+    if (damaged) return { safe: false, reason: `the data of ${damaged} is damaged` };
     return { safe: true, reason: `${healthy} of ${voters} voters are healthy` };
   }
   const needed = quorumOf(voters);

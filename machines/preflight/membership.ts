@@ -94,8 +94,8 @@ export function checkDamage(
         ? ['No member restarts until it is replaced', damageRemedy(name)]
         : [
             'A resize may remove intact members, or copy the damage',
-            `Run ${quotedCommand('node', 'replace', name)} first. To shrink, you can instead ` +
-              'name intact members with --keep',
+            `If "e2d etcd check" confirms that, run ${quotedCommand('node', 'replace', name)} ` +
+              'first. To shrink, you can instead name intact members with --keep',
           ];
     return warning(`The data of ${name} is damaged. ${effect} (S38).`, `${remedy}.`);
   });

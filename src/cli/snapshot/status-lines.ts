@@ -57,7 +57,7 @@ function describeHealth(health: BackupHealthReport, tests: RestoreTests): string
   if (health.keyChange) return 'UNHEALTHY, the encryption key has changed';
   if (health.isDisputed) return "UNHEALTHY, disputed: etcd's data contradicts the earlier backup";
   if (health.damagedMembers)
-    return `UNHEALTHY, the data of ${health.damagedMembers.join(' and ')} is damaged`;
+    return `UNHEALTHY, the data of ${health.damagedMembers.join(' and ')} ${health.isDamageProvisional ? 'differs from the backup' : 'is damaged'}`;
   const verdict = backupVerdict(health, tests);
   if (isUnknown(verdict)) return describeUnknown(verdict, formatAge);
   const ago = checkedAgoMs < 1_000 ? null : `${formatAge(checkedAgoMs)} ago`;

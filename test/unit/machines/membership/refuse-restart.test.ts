@@ -86,6 +86,11 @@ test('S28, S38: damage blocks a restart, unless that restart lets a rejected vot
     refuseWhileDamaged(evidence({ ...healthy, ...changes }), { refusal: null, newlyTrusted }, []);
   expect(refusalWith({})).toBeNull();
   expect(refusalWith({ peers })?.sentence).toContain('"e2d node replace b"');
+  const skipped = {
+    ...statuses('a', 'c'),
+    mb: status('b', { revision: status('a').revision - 1 }),
+  };
+  expect(refusalWith({ statuses: skipped })?.sentence).toContain('the data of b seems damaged');
   expect(refusalWith({ peers }, ['mc'])?.rule).toBe('S38');
   expect(refusalWith({ peers, statuses: statuses('a', 'b') }, ['mc'])).toBeNull();
 });

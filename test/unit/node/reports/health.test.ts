@@ -33,6 +33,12 @@ test.each<[string, Partial<StatusReport>, string]>([
     'degraded',
   ],
   ['a member is damaged', withBackup({ damagedMembers: ['m1'] }), 'degraded'],
+  ['the backup is disputed', withBackup({ isDisputed: true }), 'degraded'],
+  [
+    'a member has skipped writes',
+    { members: [{ ...member, lacksWrites: true }, ...members.slice(1)] },
+    'degraded',
+  ],
   ['only the backup is unhealthy', withBackup({ lacksKey: true }), 'well'],
   ['there is no quorum', { quorum: { state: 'lost', sinceMs: 5, witnesses: [] } }, 'down'],
   ['etcd is not serving', { etcd: { ...healthy.etcd, state: 'starting' } }, 'down'],

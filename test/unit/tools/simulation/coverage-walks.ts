@@ -243,6 +243,15 @@ export const walks: Readonly<Record<string, () => ChartRun>> = {
   ...Object.fromEntries(
     Object.entries({ ...shutdownScenarios, ...checkedWalks }).map(([name, [walk]]) => [name, walk]),
   ),
+  'a damaged leader gives up leadership': () => {
+    const leading = (name: string) => status(name, { leaderId: 'ma' });
+    const all = { ma: leading('a'), mb: leading('b'), mc: leading('c') };
+    return settledVoter()
+      .send(observed(0, { members: voters, statuses: all }))
+      .send(probed({ status: all.ma, isDamaged: true }))
+      .fails('giveUpLeadership')
+      .elapse('refusalRetry');
+  },
   'a node of another size than its cluster is refused': () =>
     new ChartRun().done('prepare', prepared()).send(answer({ requiredSize: 5, lineage: 'l' })),
   'an operator ends a conflict of addresses': () =>

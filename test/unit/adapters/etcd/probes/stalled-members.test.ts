@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { problemOf } from '../../../../../machines/member-health.ts';
+import { lacksWrites, problemOf } from '../../../../../machines/member-health.ts';
 import { EtcdError } from '../../../../../src/adapters/etcd/client/etcd-error.ts';
 import {
   stallTracker,
@@ -53,4 +53,19 @@ test.each([
   const { signal } = new AbortController();
   const { statuses } = await withStalls({ statuses: probe(0), faults: {}, found }, signal);
   expect([tracked, statuses].map((one) => problemOf(member('b'), one))).toEqual([problem, problem]);
+});
+
+test.each([
+  ['the same index', { raftAppliedIndex: 100, revision: 51 }, true],
+  ['a lag that is too small', { raftAppliedIndex: 98, revision: 51 }, true],
+  ['a lag that explains it', { raftAppliedIndex: 94, revision: 51 }, false],
+  ['no leader', { raftAppliedIndex: 100, revision: 51, leaderId: null }, false],
+])('S38: a member has a lower revision, and %s', (_, own, isNamed) => {
+  const track = stallTracker();
+  const ma = status('a', { raftIndex: 100, raftAppliedIndex: 100, revision: 57 });
+  const probe = (mb = status('b', { raftIndex: 100, ...own })) => track({ ma, mb }, 0);
+  const named = [probe(), probe(), probe(), probe()].map((seen) => lacksWrites(seen['mb']));
+  expect(named).toEqual([false, false, false, isNamed]);
+  expect(lacksWrites(probe()['ma'])).toBe(false);
+  expect(lacksWrites(probe({ ...ma, memberId: 'mb' })['mb'])).toBe(false);
 });

@@ -7,6 +7,7 @@ import { segmentFilesIn } from '../../../../../src/cluster/backup/change-log/seg
 import { pooledMembers } from '../../../../../src/cluster/backup/disputes/other-members.ts';
 import { Review } from '../../../../../src/cluster/backup/disputes/review.ts';
 import { settleDispute } from '../../../../../src/cluster/backup/disputes/verdict-store.ts';
+import { recordKey } from '../../../../../src/cluster/backup/listing/layout.ts';
 import { Catalogue } from '../../../../../src/cluster/backup/listing/read-catalogue.ts';
 import { StoreManager } from '../../../../../src/cluster/backup/manager.ts';
 import { rollbackWarnings } from '../../../../../src/cluster/backup/reports/rollback-warnings.ts';
@@ -105,7 +106,19 @@ async function backedUp(size: number, { isFirstAlone = false } = {}) {
   await first.manager.storeReceived(signal);
   const entries = async () => (await catalogue.list({ signal })).entries.filter(isE2dEntry);
   return {
-    ...{ config, objects, etcds, endpoints, members, clusterIds, copies, raft, writerAt, entries },
+    ...{
+      config,
+      objects,
+      catalogue,
+      etcds,
+      endpoints,
+      members,
+      clusterIds,
+      copies,
+      raft,
+      writerAt,
+      entries,
+    },
     set(...histories: string[][]) {
       for (const [at, writes] of histories.entries()) etcds[at].writes = [...writes];
     },
@@ -233,6 +246,26 @@ test('S38: a third member confirms a snapshot that the second one contradicts', 
   await writerAt(0).take();
   expect(await outcome()).toEqual({ ...reverted, verdicts: ['1/1-suspected'] });
 });
+
+test.each(['is the first', 'follows a backup that cannot be read'])(
+  'S38: a second member shows damage in a snapshot that %s',
+  async (when) => {
+    const { objects, writerAt, outcome, entries, catalogue } = await threeAfter(
+      0,
+      stored,
+      damaged,
+      stored,
+    );
+    const [{ id, record }] = await entries();
+    if (when === 'is the first')
+      for (const key of objects.keys) await objects.remove(key, { signal });
+    else
+      objects.put(recordKey(id), JSON.stringify({ ...record, digests: 'sealed with another key' }));
+    catalogue.invalidateRecord(id);
+    await writerAt(1).take();
+    expect(await outcome()).toMatchObject({ history: 0, verdicts: ['1/1-differs'] });
+  },
+);
 
 test('S38: a known copy neither confirms a snapshot nor outvotes it', async () => {
   for (const third of [later(damaged), later(stored)]) {
