@@ -37,5 +37,5 @@ export function doubtFromStatus(
 ): Doubt | null {
   if (status.clusterId !== clusterId) return disproved(`the cluster ID is now ${status.clusterId}`);
   const isRestored = isBehind(positionOf(status), position);
-  return isRestored ? disproved('the cluster was restored or rolled back') : null;
+  return isRestored ? disproved('the cluster was restored or reverted') : null;
 }

@@ -228,8 +228,8 @@ function factsOf(request: RetentionRequest): LineageFacts {
   const withMembers = lineageEntries.find(({ id }) => id === membersId);
   keepAlways(withMembers, 'It holds the latest member list.');
   for (const { abandoned, since } of [...rollBacksIn(lineageEntries), ...rollBacksIn(intact)]) {
-    keepAlways(abandoned, 'Last snapshot before a rollback.');
-    keepAlways(since, 'First snapshot after a rollback.');
+    keepAlways(abandoned, 'Last snapshot before a revert.');
+    keepAlways(since, 'First snapshot after a revert.');
   }
   const ofClones = new Set(snapshotsOfClones(entries, logs));
   for (const entry of ofClones) {

@@ -234,12 +234,12 @@ function whySourceIsUnusable(
 }
 
 /**
- * Rejects a snapshot from before the cluster was rolled back: its revision cannot be compared with
+ * Rejects a snapshot from before the cluster was reverted: its revision cannot be compared with
  * those of the present history.
  */
 function rolledBackReason(source: Source, latestOrdinal: number): string | null {
   return source.kind === 'snapshot' && source.snapshot.ordinal < latestOrdinal
-    ? 'the cluster was rolled back after it was taken'
+    ? 'the cluster was reverted after it was taken'
     : null;
 }
 

@@ -25,8 +25,9 @@ export function continuesIn(heir: E2dEntry, lineage: string): string {
   const later = `after this point. Its later writes are in ${pointArgument(endOfHistory(heir.id))}.`;
   if (heir.record.contradiction?.isRevert === false)
     return `The cluster contradicted the backup ${later}`;
-  if (eventBetween(lineage, heir) === 'gap') return `The backup has a gap ${later}`;
-  return `The cluster was rolled back ${later}`;
+  const event = eventBetween(lineage, heir);
+  if (event === 'gap') return `The backup has a gap ${later}`;
+  return `The cluster was ${event === 'rollback' ? 'reverted' : 'rolled back'} ${later}`;
 }
 
 export function blockedBy(

@@ -247,6 +247,6 @@ function whyUnknown(
   const cause =
     eventBetween(view.history.lineage, heir) === 'gap'
       ? 'The backup has a gap in between'
-      : 'The cluster was restored or rolled back in between';
+      : 'The cluster was restored or reverted in between';
   return `${end}, and again from ${heir.takenAt}. ${cause}`;
 }

@@ -117,7 +117,7 @@ function withOrigin(plan: RestorePlan, { lineage, heir }: History): RestorePlan 
   if (event !== 'gap' && event !== 'rollback') return plan;
   const warning =
     event === 'gap'
-      ? `Using revision ${plan.revision} from before the gap in the backup that ended at ${heir.takenAt}. This matters only if the cluster was rolled back since, and used the number again.`
-      : `Revision ${plan.revision} is from before the rollback at ${heir.takenAt}. The cluster may have used that number again.`;
+      ? `Using revision ${plan.revision} from before the gap in the backup that ended at ${heir.takenAt}. This matters only if the cluster was restored or reverted since, and used the number again.`
+      : `Revision ${plan.revision} is from before the revert at ${heir.takenAt}. The cluster may have used that number again.`;
   return { ...plan, warnings: [...plan.warnings, warning] };
 }

@@ -244,7 +244,7 @@ function describeRollbackLoss(preview: PreviewInput): string {
     return "ALL writes since etcd's data contradicted the backup, which happened after this snapshot";
   }
   if (preview.isUndone || (position !== null && isBehind(position, entry.record))) {
-    return 'ALL writes since the cluster was rolled back, which happened after this snapshot';
+    return 'ALL writes since the cluster was reverted, which happened after this snapshot';
   }
   if (position === null) {
     const why = report.etcd.accessDenied ? 'rejects the credentials of e2d' : 'is not responding';

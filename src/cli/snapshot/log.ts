@@ -218,7 +218,7 @@ function asLines(change: StoredRevision): string {
 function restoreAsLine({ record }: E2dEntry): string {
   const { takenAt, parent, lineage, revision } = record;
   const to = parent === null ? '' : ` to revision ${parent.revision}`;
-  const event = `the cluster was recovered, restored or rolled back${to}`;
+  const event = `the cluster was recovered, restored or reverted${to}`;
   return `${takenAt}  ${event}; the log continues from revision ${revision} of lineage ${lineage}\n`;
 }
 

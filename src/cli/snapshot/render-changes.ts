@@ -25,7 +25,7 @@ export function describeEvent(event: StoredEvent, { revision, seen }: StoredRevi
 export function describeGap({ before, after, fromMs, toMs, hides }: TimelineGap): string {
   const what =
     hides === 'restore'
-      ? `the cluster was rolled back, restored or replaced after revision ${before.revision}`
+      ? `the cluster was restored, reverted or replaced after revision ${before.revision}`
       : `the writes after revision ${before.revision} are not in the change log`;
   return (
     `Gap from ${utcSeconds(fromMs)} to ${utcSeconds(toMs)}: ${what}. ` +

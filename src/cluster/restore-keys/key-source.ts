@@ -77,7 +77,7 @@ function warnOfGaps({ deletion, plan, revision }: KeySource, context: KeyContext
   for (const gap of gaps.slice(1, index + 1)) {
     if (gap?.hides === 'restore') {
       warn(
-        `This ${isInGap ? 'data' : 'deletion'} is from before the cluster was restored or rolled back.`,
+        `This ${isInGap ? 'data' : 'deletion'} is from before the cluster was restored or reverted.`,
       );
     } else if (gap?.hides === 'writes' && gap.toMs !== seenMs) {
       warn(

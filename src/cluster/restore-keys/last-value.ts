@@ -90,7 +90,7 @@ async function lastValue({ name, mustBeExact }: KeyRequest, context: KeyContext)
       context.warn(message);
     }
     if (!isLatest && between?.hides === 'restore') {
-      const when = 'before the cluster was restored or rolled back';
+      const when = 'before the cluster was restored or reverted';
       context.inform(`This value is from lineage ${history.lineage}, ${when}.`);
     }
     return found.value;

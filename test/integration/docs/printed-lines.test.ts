@@ -418,7 +418,7 @@ describe.skipIf(partitionBlocker() !== null)(
           'systemctl stop e2d',
           printed('docs/runbooks/a-node-is-down.md: A node is down'),
           printed('docs/runbooks.md: Move data aside'),
-          printed('docs/runbooks/a-disk-was-rolled-back.md: A disk was rolled back'),
+          printed('docs/runbooks/a-disk-was-rolled-back.md: A disk was reverted'),
           // The distribution's own etcd has taken the port first.
           'node -e "net.createServer().listen(2379)" & echo $! > "$folder/etcd.pid"',
           'systemctl start e2d',

@@ -224,7 +224,7 @@ export class ChangeFollower {
     if (revision < after.revision) {
       const detail = `etcd is at revision ${revision}, but the backup store has ${after.revision}`;
       this.#deps.verifier.recordRevert();
-      throw new ChangeLogDivergedError(`the cluster was rolled back: ${detail}`);
+      throw new ChangeLogDivergedError(`the cluster was reverted: ${detail}`);
     }
     this.#deps.onProgress(after.revision, 0, 0);
   }

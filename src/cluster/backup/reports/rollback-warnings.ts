@@ -55,8 +55,8 @@ const restoreCommand = (id: string) => quotedCommand('restore', endOfHistory(id)
 
 function undoneRestoreWarning({ id, record }: E2dEntry): string {
   return (
-    `the cluster was rolled back to before the restore that created lineage ${record.lineage}; ` +
-    'the writes of that lineage are only in the backup store; to undo the rollback and discard ' +
+    `the cluster was reverted to before the restore that created lineage ${record.lineage}; ` +
+    'the writes of that lineage are only in the backup store; to get them back and discard ' +
     `all writes since, run ${restoreCommand(id)}`
   );
 }
@@ -90,8 +90,8 @@ function rollBackWarning(rollBack: RollBack | null): string | null {
   if (!isRevert || (isDisputed && !isSettled)) return null;
   const { id, record } = rollBack.abandoned;
   return (
-    `the cluster was rolled back to an older state before ${rollBack.since.record.takenAt}; ` +
+    `the cluster was reverted to an older state before ${rollBack.since.record.takenAt}; ` +
     `the discarded writes are only in snapshot ${id} (revision ${record.revision}) and its ` +
-    `change log; to undo the rollback and discard all writes since, run ${restoreCommand(id)}`
+    `change log; to get them back and discard all writes since, run ${restoreCommand(id)}`
   );
 }

@@ -155,7 +155,7 @@ export async function takeAndUploadSnapshot(
   } else if (isNewHistory || wasRolledBack(past, record)) onProblem(rollbackMessage(past, record));
   else if (past.newest === null && record.followsRestore && !record.dataLoss) {
     onProblem(
-      "The cluster was rolled back or restored: its keys differ from the previous lineage's. The " +
+      "The cluster was restored or reverted: its keys differ from the previous lineage's. The " +
         'discarded writes exist only in the backup store. See "e2d snapshot list --ranges".',
     );
   }
@@ -225,7 +225,7 @@ function rollbackMessage(
   const before = newest?.record;
   const more = changes?.upTo ? ` and changes up to revision ${changes.upTo}` : '';
   return (
-    `The cluster was rolled back: it is at revision ${revision}, but the backup store has ` +
+    `The cluster was reverted: it is at revision ${revision}, but the backup store has ` +
     `snapshot ${before?.id} at revision ${before?.revision}${more}. The discarded writes exist ` +
     `only in the backup store. ${id} now counts as the newest snapshot.`
   );

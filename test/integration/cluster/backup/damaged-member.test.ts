@@ -116,7 +116,7 @@ test('S38: one damaged member of three never spoils the backup', async () => {
   await succeeds(leader, 'node', 'replace', `${follower.name}`, '--yes', '--wait');
   await cluster.isHealthy();
   await reportWith(leader, (health) => !health.damagedMembers);
-  expect((await write('after the replacement')).warnings.join()).not.toMatch(/rolled back|S38/);
+  expect((await write('after the replacement')).warnings.join()).not.toMatch(/reverted|S38/);
 
   // The change log takes the place of both snapshots, which etcd 3.4 still needs.
   const isMemberList = (key: string) => key.includes('/e2d.members-');

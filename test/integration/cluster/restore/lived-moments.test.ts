@@ -7,7 +7,7 @@ import { presumeLost } from '../../../support/snapshot-library.ts';
 import { longTimeoutFlags } from '../../../support/total-loss.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 
-const restoreLine = 'restored or rolled back';
+const restoreLine = 'restored or reverted';
 
 test('earlier points in time stay readable after a rollback, a lost disk and an undo', async () => {
   const store = fileTestStore(['--backup-delay', '1s', ...presumeLost]);
@@ -81,7 +81,7 @@ test('earlier points in time stay readable after a rollback, a lost disk and an 
   const unknown = await call('snapshot', 'get-key', '/app/a', '--at', lostAt);
   expect(unknown).toMatchObject({ exit: 1, out: '', err: expect.stringContaining('rolled back') });
   const { out: log } = await call('snapshot', 'log', '--since', '10m');
-  const logEntries = log.match(/delete {2}\/app\/\w|restored or rolled back/g);
+  const logEntries = log.match(/delete {2}\/app\/\w|restored or reverted/g);
   expect(logEntries).toEqual([
     'delete  /app/a',
     restoreLine,

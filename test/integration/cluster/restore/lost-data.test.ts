@@ -171,8 +171,8 @@ test('S40: a revert and a restore at a new address need no operator, but a new i
   backup = start(member);
   await backup.hasStored(revision);
   await turnsGreen(backup);
-  expect(backup.log).toContain('The cluster was rolled back');
-  expect((await snapshot('list', '--ranges')).out).toContain('the cluster was rolled back');
+  expect(backup.log).toContain('The cluster was restored or reverted');
+  expect((await snapshot('list', '--ranges')).out).toContain('was restored, reverted or replaced');
   await backup.destroy();
   await member.kill();
 

@@ -69,7 +69,7 @@ test('after a disk is reverted, written to and lost, the latest writes are resto
       explain: () => cluster.explain(),
     },
   );
-  const isLogged = () => node.log.includes('The cluster was rolled back');
+  const isLogged = () => node.log.includes('The cluster was reverted');
   await waitUntil(isLogged, { what: 'the log reports the rollback', withinMs: 20_000, explain });
   const isWarned = async () =>
     (await node.report()).warnings
@@ -130,7 +130,7 @@ test('after a disk is reverted, written to and lost, the latest writes are resto
   cluster.start();
   await cluster.isHealthy();
   await shelf.hasSnapshot(await fill(node.gateway, 30, 'continued'), { lineage });
-  const offer = RegExp(`rolled back to before .* lineage ${undone};.*"e2d restore (\\S+)"`);
+  const offer = RegExp(`reverted to before .* lineage ${undone};.*"e2d restore (\\S+)"`);
   const wayBack = await waitUntil(
     async () => offer.exec((await node.report()).warnings.join('\n'))?.[1],
     { what: 'status reports the undone restore', withinMs: 20_000, explain },

@@ -105,9 +105,9 @@ describe('the rollback preview', () => {
       'ALL writes after this snapshot. Their number is unknown',
     ],
     [
-      'the cluster was rolled back after the snapshot',
+      'the cluster was reverted after the snapshot',
       { ...now, revision: 4000 },
-      'ALL writes since the cluster was rolled back',
+      'ALL writes since the cluster was reverted',
     ],
   ])('does not claim that nothing is discarded when %s', (_, position, message) => {
     const input = { report: running, position, entry, nowMs };

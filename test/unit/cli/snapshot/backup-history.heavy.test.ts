@@ -108,11 +108,11 @@ test('the log continues across rollbacks', async () => {
   const lines = out.split('\n').map((line) => line.replace(/^\S+ +/, ''));
   expect(lines).toEqual([
     '13  delete  a',
-    'the cluster was recovered, restored or rolled back to revision 12; the log continues ' +
+    'the cluster was recovered, restored or reverted to revision 12; the log continues ' +
       `from revision ${jump + 14} of lineage elm`,
     expect.stringContaining('put     a'),
     `${jump + 16}  delete  b`,
-    'the cluster was recovered, restored or rolled back to revision 13; the log continues ' +
+    'the cluster was recovered, restored or reverted to revision 13; the log continues ' +
       `from revision ${2 * jump + 15} of lineage fir`,
     expect.stringContaining('put     c'),
     '',

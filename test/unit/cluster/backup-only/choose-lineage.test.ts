@@ -37,7 +37,7 @@ describe('S26: a new connection', () => {
 
   test.each([
     ['another cluster ID', { clusterId: 'c2' }, 'the cluster ID is now c2'],
-    ['an earlier Raft term', { raftTerm: 2 }, 'restored or rolled back'],
+    ['an earlier Raft term', { raftTerm: 2 }, 'restored or reverted'],
   ])('starts a new lineage for %s', async (_, cluster, reason) => {
     const { store } = await backedUp();
     const result = await lineageToContinue(evidence, candidateFor(store, cluster));

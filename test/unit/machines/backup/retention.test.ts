@@ -226,7 +226,7 @@ test('a rolled-back cluster keeps the newest snapshot and the last one from befo
     verdictsByTime([earlier, abandoned, afterRollback], { policy: minimalPolicy }),
   ).toMatchObject({
     '2026-11-21T06:00:00Z': 'keep: Newest snapshot of its lineage.',
-    '2026-11-21T05:00:00Z': 'keep: Last snapshot before a rollback.',
+    '2026-11-21T05:00:00Z': 'keep: Last snapshot before a revert.',
     '2026-11-21T04:00:00Z': 'drop: Older than 0 s.',
   });
 });

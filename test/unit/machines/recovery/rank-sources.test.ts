@@ -69,7 +69,7 @@ describe('the best recovery source', () => {
     expect(namesOf(ranked)).toEqual(['since', 'left']);
     expect(ranked.best?.lost).toBeNull();
     expect(ranked.sources[1]?.excludedBecause).toBe(
-      'the cluster was rolled back after it was taken',
+      'the cluster was reverted after it was taken',
     );
   });
 

@@ -233,7 +233,7 @@ test('a diverged history is not appended to the change log', async () => {
   await waitUntilEtcdHealthy(member);
   const behind = await etcd.node();
   await waitFor('the end', () => behind.updates.at(-1)?.ended !== undefined);
-  expect(behind.updates.at(-1)?.ended).toMatch(/^the cluster was rolled back: etcd is at revision/);
+  expect(behind.updates.at(-1)?.ended).toMatch(/^the cluster was reverted: etcd is at revision/);
   expect(behind.keeper.abandonedId).toBe('third');
   // The next node must notice the revert by itself, without the record of this one.
   const bounds = new AbortController();

@@ -178,7 +178,7 @@ describe.each([
     expect(await store.restored()).toBe('ambiguous');
     await store.revert();
     expect(await store.warnings()).toEqual([
-      expect.stringMatching(`rolled back to before the restore.*"e2d restore ${elm.id}@latest"`),
+      expect.stringMatching(`reverted to before the restore.*"e2d restore ${elm.id}@latest"`),
     ]);
     expect(await store.warnings(second(8 * 86_400))).toEqual([]);
     const list = renderSnapshots(await store.list(), { place: '', nowMs: 0 });
