@@ -68,9 +68,7 @@ describe('the best recovery source', () => {
     const ranked = rank([], [since, left]);
     expect(namesOf(ranked)).toEqual(['since', 'left']);
     expect(ranked.best?.lost).toBeNull();
-    expect(ranked.sources[1]?.excludedBecause).toBe(
-      'the cluster was reverted after it was taken',
-    );
+    expect(ranked.sources[1]?.excludedBecause).toBe('the cluster was reverted after it was taken');
   });
 
   test('reports as lost the revisions that only a missing snapshot had', () => {
