@@ -76,7 +76,7 @@ test('S38: one damaged member of three never spoils the backup', async () => {
       const report = await reportWith(node, (health) => health.damagedMembers?.join() === name);
       expect(report.verdicts?.backup?.state).toBe('unhealthy');
       expect(report.warnings.join()).toContain(`e2d node replace ${name}`);
-      expect(report.warnings.join()).not.toContain('rolled back');
+      expect(report.warnings.join()).not.toContain('was reverted');
     }
   };
   const leader = await cluster.leader();

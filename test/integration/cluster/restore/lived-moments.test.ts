@@ -79,7 +79,11 @@ test('earlier points in time stay readable after a rollback, a lost disk and an 
   expect(await snapshotCommand('get-key', '/app/a', '--at', pointInTime)).toBe('value of /app/a\n');
   // Nothing was stored while the cluster was down, so nothing shows what it held (S26).
   const unknown = await call('snapshot', 'get-key', '/app/a', '--at', lostAt);
-  expect(unknown).toMatchObject({ exit: 1, out: '', err: expect.stringContaining('rolled back') });
+  expect(unknown).toMatchObject({
+    exit: 1,
+    out: '',
+    err: expect.stringContaining('restored or reverted'),
+  });
   const { out: log } = await call('snapshot', 'log', '--since', '10m');
   const logEntries = log.match(/delete {2}\/app\/\w|restored or reverted/g);
   expect(logEntries).toEqual([

@@ -46,7 +46,7 @@ test('S26: a range names its snapshot if the revision alone means another histor
   });
   expect(await backup.plan({ ...point, revision: 35 }, seeker)).toMatchObject({
     entry: { id: abandoned.id },
-    warnings: [expect.stringContaining('from before the rollback')],
+    warnings: [expect.stringContaining('from before the revert')],
   });
 });
 
