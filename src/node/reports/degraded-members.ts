@@ -46,6 +46,8 @@ function detailsOf(problem: MemberProblem, member: Member, context: NodeContext)
  */
 export function otherPeerUrlWarning(context: NodeContext): string | null {
   const { identity, settings, observation } = context;
+  // e2d backup runs no member.
+  if (!URL.canParse(settings.peerUrl)) return null;
   const members = observation?.members ?? [];
   const own = members.find(({ id }) => id === identity.memberId);
   if (own === undefined || members.length === 1 || identity.movedFrom !== undefined) return null;

@@ -6,8 +6,8 @@ import { observed, settledVoter } from '../../../support/chart-run.ts';
 
 const peerUrl = 'http://10.0.0.4:2380';
 
-function warningFor(listed: string, identity: Partial<Identity> = {}) {
-  const run = settledVoter({ ...settings(), peerUrl }, { peerUrl });
+function warningFor(listed: string, identity: Partial<Identity> = {}, own = peerUrl) {
+  const run = settledVoter({ ...settings(), peerUrl: own }, { peerUrl: own });
   const members = [{ ...member('a'), peerUrls: [listed] }, member('b'), member('c')];
   run.send(observed(0, { members, statuses: statuses('a', 'b', 'c') }));
   const { context } = run.snapshot;
@@ -27,3 +27,7 @@ test.each([peerUrl, 'https://10.0.0.4:2380', 'http://etcd-a:2380'])(
   'the peer URL %s may be right',
   (listed) => expect(warningFor(listed)).toBeNull(),
 );
+
+test('e2d backup, which has no peer URL, gets no warning', () => {
+  expect(warningFor(peerUrl, {}, '')).toBeNull();
+});
