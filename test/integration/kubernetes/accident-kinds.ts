@@ -5,17 +5,37 @@ export interface Field {
   readonly path: readonly Step[];
   /** Undefined removes the field. */
   readonly values: readonly unknown[];
-  /** `never`: only a replacement changes it. `forward`: an edit cannot return to an earlier value. */
-  readonly changes?: 'never' | 'forward';
+  /**
+   * `never`: only a replacement changes it. `forward`: an edit cannot return to an earlier value.
+   * `once`: it starts with its first value, and only the accident changes it.
+   */
+  readonly changes?: 'never' | 'forward' | 'once';
 }
 
+/** `hold` is a deletion that a finalizer keeps from finishing. */
+export type Action = 'edit' | 'replace' | 'delete' | 'hold';
+
+/** In all of its text, `OWN` stands for the name of an accident's namespace. */
 export interface Kind {
   readonly manifest: Manifest;
+  /** These are created after it, and must be there after its undo. */
+  readonly others?: readonly Manifest[];
+  /** The names of the claims that its controller creates. */
+  readonly claims?: readonly string[];
+  /** Set if some actions are impossible. */
+  readonly actions?: readonly Action[];
+  /** The actions that no undo can take back. */
+  readonly refuses?: readonly Action[];
+  /** The list leaves out its edits, and a period has them only if it is named. */
+  readonly isRoutine?: true;
+  /** A new object cannot stand in for the old one, so only `--overwrite` undoes a replacement. */
+  readonly needsUid?: true;
   readonly fields: readonly Field[];
   /** A part of the status that no controller of the test's cluster overwrites. */
   readonly status?: readonly [path: readonly Step[], value: unknown];
-  /** The directory in etcd of a cluster-scoped kind. */
-  readonly directory?: string;
+  readonly isClusterScoped?: true;
+  /** The flags that select it and what goes with it, if those are not `--namespace OWN`. */
+  readonly selection?: readonly string[];
 }
 
 /** Each of these needs care in a shell, in JSON or in YAML. */
@@ -30,6 +50,7 @@ const texts = [
 ];
 const field = (values: readonly unknown[], ...path: readonly Step[]): Field => ({ path, values });
 const fixed = (one: Field): Field => ({ ...one, changes: 'never' });
+const forward = (one: Field): Field => ({ ...one, changes: 'forward' });
 const element = (list: readonly Step[], id: Record<string, string>, variants: readonly object[]) =>
   field([undefined, ...variants.map((fields) => ({ ...id, ...fields }))], ...list, id);
 
@@ -76,10 +97,10 @@ export function version(name: string, storage: boolean) {
   return { name, served: true, storage, subresources: { status: {} }, schema: { openAPIV3Schema } };
 }
 
-export function definition(kind: string): Manifest {
+export function definition(kind: string, inGroup = group): Manifest {
   const names = { kind, plural: `${kind.toLowerCase()}s` };
-  const spec = { group, scope: 'Namespaced', names, versions: [version('v1', true)] };
-  const metadata = { name: `${names.plural}.${group}` };
+  const spec = { group: inGroup, scope: 'Namespaced', names, versions: [version('v1', true)] };
+  const metadata = { name: `${names.plural}.${inGroup}` };
   return {
     apiVersion: 'apiextensions.k8s.io/v1',
     kind: 'CustomResourceDefinition',
@@ -96,6 +117,35 @@ const rbac = 'rbac.authorization.k8s.io';
 const replicas = field([0, 1, 2], 'spec', 'replicas');
 const collisions = [['status', 'collisionCount'], 7] as const;
 const encoded = texts.map((text) => text && Buffer.from(text).toString('base64'));
+
+const own = { metadata: { name: 'OWN' } };
+const clusterScoped = (...keys: readonly string[]) =>
+  ({
+    isClusterScoped: true,
+    selection: keys.flatMap((key) => ['--prefix', `/registry/${key}`]),
+  }) as const;
+
+const storage = { accessModes: ['ReadWriteOnce'], storageClassName: 'OWN' };
+const claimSpec = { ...storage, resources: { requests: { storage: '1Gi' } } };
+const claim = manifest('v1', 'PersistentVolumeClaim', { spec: claimSpec });
+const storageClass = manifest('storage.k8s.io/v1', 'StorageClass', {
+  ...own,
+  provisioner: 'example.com/disk',
+});
+
+/** No driver runs, so nothing is ever mounted or deleted. */
+function volumeFor(name: string): Manifest {
+  const spec = {
+    ...storage,
+    capacity: { storage: '1Gi' },
+    csi: { driver: 'disk.example.com', volumeHandle: name },
+    claimRef: { namespace: 'OWN', name },
+  };
+  return manifest('v1', 'PersistentVolume', { metadata: { name: `OWN-${name}` }, spec });
+}
+
+const claims = ['data-web-0', 'data-web-1'];
+const oneOff = { containers, restartPolicy: 'Never', automountServiceAccountToken: false };
 
 export const secretKind: Kind = {
   manifest: manifest('v1', 'Secret'),
@@ -183,20 +233,20 @@ export const kinds: readonly Kind[] = [
     ],
   },
   {
-    manifest: manifest('v1', 'Node'),
-    directory: 'minions',
+    manifest: manifest('v1', 'Node', own),
+    ...clusterScoped('minions/OWN'),
     fields: [
       field([undefined, true], 'spec', 'unschedulable'),
       ...['a', 'b'].map((key) =>
         element(['spec', 'taints'], { key }, [{ effect: 'NoSchedule' }, { effect: 'NoExecute' }]),
       ),
-      { ...field([undefined, 'cloud://a'], 'spec', 'providerID'), changes: 'forward' },
+      forward(field([undefined, 'cloud://a'], 'spec', 'providerID')),
     ],
     status: [['status', 'nodeInfo', 'bootID'], 'second'],
   },
   {
-    manifest: manifest('storage.k8s.io/v1', 'StorageClass', { provisioner: 'example.com/disk' }),
-    directory: 'storageclasses',
+    manifest: storageClass,
+    ...clusterScoped('storageclasses/OWN'),
     fields: [
       field([undefined, true], 'allowVolumeExpansion'),
       fixed(field(['ssd', 'hdd'], 'parameters', 'type')),
@@ -215,5 +265,90 @@ export const kinds: readonly Kind[] = [
       ),
     ],
     status: [['status', 'primary'], 'web-2'],
+  },
+  {
+    manifest: claim,
+    others: [{ ...storageClass, allowVolumeExpansion: true }, volumeFor('web')],
+    needsUid: true,
+    fields: [forward(field(['1Gi', '2Gi'], 'spec', 'resources', 'requests', 'storage'))],
+  },
+  {
+    manifest: volumeFor('web'),
+    ...clusterScoped('persistentvolumes/OWN'),
+    others: [claim],
+    // Kubernetes keeps a volume for as long as it is bound.
+    actions: ['edit', 'edit', 'hold'],
+    fields: [
+      field(['Retain', 'Delete'], 'spec', 'persistentVolumeReclaimPolicy'),
+      field([undefined, ['ro'], ['noatime', 'ro']], 'spec', 'mountOptions'),
+    ],
+  },
+  {
+    manifest: manifest('apps/v1', 'StatefulSet', {
+      spec: {
+        ...workload,
+        podManagementPolicy: 'Parallel',
+        persistentVolumeClaimRetentionPolicy: { whenScaled: 'Delete', whenDeleted: 'Delete' },
+        volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claimSpec }],
+      },
+    }),
+    others: claims.map(volumeFor),
+    claims,
+    // After a replacement, only an operator can choose between the old and the new claims.
+    actions: ['edit', 'edit', 'edit', 'delete', 'hold'],
+    fields: [{ ...field([2, 1, 0], 'spec', 'replicas'), changes: 'once' }],
+  },
+  {
+    manifest: manifest('batch/v1', 'Job', { spec: { completions: 9, template: { spec: oneOff } } }),
+    selection: ['--key', '/registry/jobs/OWN/web'],
+    isRoutine: true,
+    // Its selector has its UID.
+    refuses: ['replace'],
+    fields: [
+      field([0, 1, 2], 'spec', 'parallelism'),
+      field([false, true], 'spec', 'suspend'),
+      field([undefined, 3_600], 'spec', 'ttlSecondsAfterFinished'),
+    ],
+  },
+  {
+    manifest: manifest('v1', 'Pod', { spec: oneOff }),
+    selection: ['--key', '/registry/pods/OWN/web'],
+    isRoutine: true,
+    refuses: ['hold'],
+    fields: [
+      field(['web:1', 'web:2', 'web:3'], 'spec', 'containers', { name: 'web' }, 'image'),
+      forward(field([undefined, 3_600], 'spec', 'activeDeadlineSeconds')),
+      fixed(field(['a', 'b'], 'spec', 'hostname')),
+    ],
+    status: [['status', 'message'], 'Waiting.'],
+  },
+  {
+    manifest: manifest('v1', 'Namespace', own),
+    isClusterScoped: true,
+    others: [
+      manifest('v1', 'ConfigMap'),
+      manifest('apps/v1', 'Deployment', { spec: workload }),
+      volumeFor('web'),
+      claim,
+    ],
+    fields: [
+      field([undefined, 'baseline'], 'metadata', 'labels', 'pod-security.kubernetes.io/warn'),
+    ],
+  },
+  {
+    manifest: definition('Thing', 'OWN.test'),
+    ...clusterScoped('apiextensions.k8s.io/customresourcedefinitions/things.OWN.test', 'OWN.test/'),
+    others: [manifest('OWN.test/v1', 'Thing', { spec: { size: 1 } })],
+    fields: [
+      field([undefined, ['th'], ['thg', 'th']], 'spec', 'names', 'shortNames'),
+      field([undefined, ['mine']], 'spec', 'names', 'categories'),
+      forward(
+        field(
+          [[version('v1', true)], [version('v1', false), version('v2', true)]],
+          'spec',
+          'versions',
+        ),
+      ),
+    ],
   },
 ];

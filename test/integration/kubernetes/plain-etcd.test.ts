@@ -3,6 +3,7 @@ import { BackupProcess } from '../../support/backup-process.ts';
 import { hasKubernetes } from '../../support/kubernetes/binaries.ts';
 import { ControlPlane } from '../../support/kubernetes/control-plane.ts';
 import { fileTestStore } from '../../support/shelf.ts';
+import { kinds } from './accident-kinds.ts';
 import {
   firstEncryptionFlags,
   refuseUnreadableObjects,
@@ -14,7 +15,7 @@ import { recoverNamespace } from './namespace-recovery.ts';
 import { undoRandomAccidents, undoSeeds } from './random-accidents.ts';
 
 /** These choose Secrets, which the other control plane encrypts. */
-const seeds = undoSeeds([0, 13, 26, 39, 52, 65]);
+const seeds = undoSeeds([0, 1, 2, 3, 4, 5].map((round) => round * (kinds.length + 1)));
 
 test.skipIf(!hasKubernetes)(
   'a control plane on plain etcd gets a deleted namespace back from e2d backup, and its usage explained',

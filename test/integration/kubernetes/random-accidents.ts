@@ -1,40 +1,25 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
 import { inParallel } from '../../../src/base/clock/in-parallel.ts';
-import { SeededRandom } from '../../../src/tools/simulation/seeded-random.ts';
-import type { KubernetesObject, Manifest } from '../../support/kubernetes/api-client.ts';
+import { maxPauseMs } from '../../../src/cluster/restore-keys/undo/group-actions.ts';
+import { callE2d } from '../../support/call-e2d.ts';
 import type { ControlPlane } from '../../support/kubernetes/control-plane.ts';
-import { Operator, read, write } from '../../support/kubernetes/operator.ts';
-import {
-  definition,
-  type Field,
-  type Kind,
-  kinds,
-  metadataFields,
-  secretKind,
-} from './accident-kinds.ts';
-
-type Values = ReadonlyMap<Field, unknown>;
-
-interface Accident {
-  readonly seed: number;
-  readonly kind: Kind;
-  readonly action: 'edit' | 'replace' | 'delete';
-  readonly initial: Values;
-  /** What the action changes, and what a colleague changes afterwards. */
-  readonly wrong: Values;
-  readonly later: Values;
-  readonly command: 'undo' | 'undo --overwrite' | 'restore-keys --overwrite';
-}
+import { Operator, read } from '../../support/kubernetes/operator.ts';
+import { definition, kinds, secretKind } from './accident-kinds.ts';
+import { AccidentScene, withValues } from './accident-scene.ts';
+import { type Accident, describeAccident, drawAccident, expectedValues } from './draw-accident.ts';
 
 type Result = 'written' | 'patched' | 'refused';
 
-/** Returns the seeds of `TEST_UNDO_SEEDS`, such as `1-500`, or else the given ones. */
+/** Returns the seeds of `TEST_UNDO_SEEDS`, such as `1-500` or `7,12`, or else the given ones. */
 export function undoSeeds(usual: readonly number[]): readonly number[] {
-  const range = process.env['TEST_UNDO_SEEDS'];
-  if (range === undefined) return usual;
-  const [first = 1, last = first] = range.split('-').map(Number);
-  return Array.from({ length: last - first + 1 }, (_, at) => first + at);
+  const ranges = process.env['TEST_UNDO_SEEDS']?.split(',');
+  if (ranges === undefined) return usual;
+  return ranges.flatMap((range) => {
+    const [first = 1, last = first] = range.split('-').map(Number);
+    return Array.from({ length: last - first + 1 }, (_, at) => first + at);
+  });
 }
 
 /** Causes one random accident for each seed, undoes it, and checks the result through the API server. */
@@ -43,108 +28,59 @@ export async function undoRandomAccidents(
   seeds: readonly number[],
   { encryptsSecrets = true } = {},
 ): Promise<void> {
-  const operator = new Operator(plane);
   await plane.api.apply(definition('Database'));
-  const counts = { written: 0, patched: 0, refused: 0 };
+  const counts = { written: 0, patched: 0, refused: 0, byId: 0 };
   const failures: string[] = [];
   const run = async (seed: number) => {
-    const accident = draw(seed, encryptsSecrets ? kinds : [secretKind, ...kinds]);
+    const accident = drawAccident(seed, encryptsSecrets ? kinds : [secretKind, ...kinds]);
     try {
-      const result = await undoAccident(accident, operator);
+      const result = await undoAccident(accident, plane);
       counts[result] += 1;
+      counts.byId += Number(accident.by !== 'revisions');
     } catch (error) {
-      failures.push(`${describe(accident)}\n${error}`);
+      failures.push(`${describeAccident(accident)}\n${String(error).slice(0, 5_000)}`);
       console.error(failures.at(-1));
     }
   };
-  await inParallel(seeds, run, { atMost: 8, signal: new AbortController().signal });
-  console.log(`Random accidents: ${JSON.stringify(counts)}, and ${failures.length} failed.`);
+  const startedMs = performance.now();
+  await inParallel(seeds, run, { atMost: 10, signal: new AbortController().signal });
+  const seconds = Math.round((performance.now() - startedMs) / 1_000);
+  console.log(
+    `Random accidents in ${seconds} s: ${JSON.stringify(counts)}, and ${failures.length} failed.`,
+  );
   expect(failures).toEqual([]);
-  if (seeds.length >= kinds.length) expect(counts.refused).toBeLessThan(seeds.length / 3);
+  if (seeds.length < kinds.length) return;
+  expect(counts.refused).toBeLessThan(seeds.length / 3);
+  expect(counts.byId).toBeGreaterThan(seeds.length / 3);
 }
 
-function draw(seed: number, all: readonly Kind[]): Accident {
-  const random = new SeededRandom(seed);
-  const pick = (values: readonly unknown[]) => values[random.integer(0, values.length - 1)];
-  const kind = all[seed % all.length]!;
-  const fields = [...kind.fields, ...metadataFields];
-  const action = random.pick(['edit', 'edit', 'edit', 'replace', 'replace', 'delete'] as const);
-  const initial = new Map(
-    fields.map((one) => [one, one.changes === 'forward' ? one.values[0] : pick(one.values)]),
-  );
-  const change = (from: Values, count: number, candidates: readonly Field[]): Values =>
-    new Map(
-      Array.from({ length: count }, () => {
-        const one = random.pick(candidates);
-        return [one, pick(one.values.filter((value) => value !== from.get(one)))];
-      }),
-    );
-  const exists = action !== 'delete';
-  const changeable = fields.filter(({ changes }) => changes !== 'never' || action === 'replace');
-  const wrong = change(initial, exists ? random.integer(1, 3) : 0, changeable);
-  const later = change(
-    new Map([...initial, ...wrong]),
-    exists ? random.integer(0, 2) : 0,
-    fields.filter(({ changes }) => !changes),
-  );
-  const command = random.chance(0.75)
-    ? 'undo'
-    : random.pick(['undo --overwrite', 'restore-keys --overwrite'] as const);
-  return { seed, kind, action, initial, wrong, later, command };
-}
+async function undoAccident(accident: Accident, plane: ControlPlane): Promise<Result> {
+  const { seed, kind, action, initial, wrong, later, command, by } = accident;
+  const scene = new AccidentScene(accident, plane);
+  const { operator, target } = scene;
+  await scene.create();
+  const surroundings = await scene.surroundings();
+  const original = await scene.settled();
 
-function describe({ seed, kind, action, initial, wrong, later, command }: Accident): string {
-  const text = (values: Values) =>
-    JSON.stringify([...values].map(([one, value]) => [one.path, initial.get(one), value]));
-  return `Seed ${seed}: ${action} ${kind.manifest.kind} ${text(wrong)}, later ${text(later)}, ${command}`;
-}
-
-/** Returns the values that the object must have in the end, or null if e2d must refuse. */
-function expectedValues({ initial, wrong, later, command }: Accident): Values | null {
-  if ([...wrong.keys()].some(({ changes }) => changes)) return null;
-  if (command !== 'undo') return initial;
-  const isConflict = ([one, value]: readonly [Field, unknown]) =>
-    wrong.has(one) && value !== initial.get(one);
-  return [...later].some(isConflict) ? null : new Map([...initial, ...later]);
-}
-
-async function undoAccident(accident: Accident, operator: Operator): Promise<Result> {
-  const { seed, kind, action, initial, wrong, later, command } = accident;
-  const { plane } = operator;
-  const name = `random-${seed}-x`;
-  const withValues = <T extends object>(object: T, values: Values) => {
-    for (const [{ path }, value] of values) write(object, path, value);
-    return object;
-  };
-  const metadata = kind.directory ? { name } : { name: 'web', namespace: name };
-  // A copy through JSON shares no parts.
-  const build = (values: Values): Manifest =>
-    withValues(JSON.parse(JSON.stringify({ ...kind.manifest, metadata })), values);
-  const target = build(initial);
-  if (!kind.directory) await plane.createNamespace(name);
-  await operator.create(target);
-  const original = await settled(target, operator);
-
-  const period = await operator.periodOf(async () => {
-    if (action === 'edit') return operator.edit(target, (object) => withValues(object, wrong));
-    await plane.api.delete(target);
-    await hasOnlyOwnedObjects(name, plane);
-    if (action === 'replace') await operator.create(build(new Map([...initial, ...wrong])));
-  });
-  if (later.size > 0) await operator.edit(target, (object) => withValues(object, later));
-  const status = action === 'delete' ? undefined : kind.status;
+  const period = await scene.cause();
+  if (later.size > 0) {
+    if (by !== 'revisions') await endAction(plane);
+    const colleague = new Operator(plane, `colleague-${seed}`);
+    await colleague.edit(target, (object) => withValues(object, later));
+  }
+  const exists = action === 'edit' || action === 'replace';
+  const status = exists ? kind.status : undefined;
   if (status) await operator.set(target, ...status);
-  const damaged = action === 'delete' ? original : await settled(target, operator);
+  const damaged = exists ? await scene.settled(target, { isBound: false }) : original;
 
-  const selection = kind.directory
-    ? ['--prefix', `/registry/${kind.directory}/${name}`]
-    : ['--namespace', name];
   const [word, ...flags] = command.split(' ');
+  const named = by === 'revisions' ? period : await findInList(accident, period, scene);
   const args =
     word === 'undo'
-      ? ['undo', period, '--patches', '--show-secrets']
+      ? ['undo', named, '--patches', '--show-secrets']
       : ['snapshot', 'restore-keys', '--at', period.split('..')[0]!];
-  const run = () => operator.e2d(...args, ...flags, ...selection, '--yes');
+  const run = () =>
+    operator.e2d(...args, ...flags, ...(by === 'ID' ? [] : scene.selection), '--yes');
   const first = await run();
   const patches = word === 'undo' ? first.out : '';
   const output = `${first.err}${first.out}`;
@@ -159,7 +95,9 @@ async function undoAccident(accident: Accident, operator: Operator): Promise<Res
     expect(second, second.err).toMatchObject({ exit: 0, out: '' });
   }
 
-  const result = await settled(target, operator);
+  // The garbage collector would soon remove the evidence.
+  expect(await scene.orphans(), output).toEqual([]);
+  const result = await scene.settled(target, { isBound: expected !== null });
   for (const [{ path }, value] of expected ?? new Map([...initial, ...wrong, ...later])) {
     const found = read(result, ...path);
     expect(
@@ -167,51 +105,53 @@ async function undoAccident(accident: Accident, operator: Operator): Promise<Res
       `${JSON.stringify([path, found, value])} ${output}`,
     ).toBe(true);
   }
-  expect(result.metadata.uid, output).toBe(damaged.metadata.uid);
+  const isExchanged = kind.needsUid && expected !== null;
+  expect(result.metadata.uid, output).toBe((isExchanged ? original : damaged).metadata.uid);
   if (status) expect(read(result, ...status[0]), output).toEqual(status[1]);
   if (
-    action !== 'delete' &&
+    exists &&
     !isDeepStrictEqual(result['spec'], damaged['spec']) &&
     damaged.metadata['generation']
   )
     expect(result.metadata['generation']).toBeGreaterThan(Number(damaged.metadata['generation']));
-  const path = await plane.api.pathOf(target);
-  expect(
-    await plane.api.list(path.replace(/(\/namespaces\/[^/]+)?(\/[^/]+)\/[^/]+$/, '$2')),
-  ).not.toEqual([]);
-  await hasOnlyOwnedObjects(name, plane);
-  await plane.api.delete(kind.directory ? target : `/api/v1/namespaces/${name}`);
+  if (expected !== null) {
+    expect(result.metadata.deletionTimestamp, output).toBeUndefined();
+    expect(result.metadata['finalizers'], output).toEqual(original.metadata['finalizers']);
+    if (target.kind === 'Namespace') expect(result['spec'], output).toEqual(original['spec']);
+    expect(await scene.surroundings(), output).toEqual(surroundings);
+  }
+  await scene.expectListable();
+  await scene.remove();
   return expected === null ? 'refused' : patches === '' ? 'written' : 'patched';
 }
 
-/** Waits until the controller of a workload has seen its latest generation. */
-function settled(target: Manifest, operator: Operator): Promise<KubernetesObject> {
-  return operator.until(
-    target,
-    (object) =>
-      target.apiVersion !== 'apps/v1' ||
-      read(object, 'status', 'observedGeneration') === object.metadata['generation'],
-  );
+/** A write without a known writer would join the action if it followed at once. */
+async function endAction(plane: ControlPlane): Promise<void> {
+  await plane.isBackedUp();
+  await pause(maxPauseMs.unknown);
 }
 
-const workloads = [
-  'deployments',
-  'statefulsets',
-  'daemonsets',
-  'replicasets',
-  'controllerrevisions',
-];
+const verbs = {
+  edit: 'changed',
+  replace: '(replaced|deleted)',
+  delete: 'deleted',
+  hold: 'deleted',
+};
 
-async function hasOnlyOwnedObjects(namespace: string, plane: ControlPlane): Promise<void> {
-  const paths = [
-    ...workloads.map((one) => `/apis/apps/v1/namespaces/${namespace}/${one}`),
-    ...['pods', 'services'].map((one) => `/api/v1/namespaces/${namespace}/${one}`),
-    `/apis/discovery.k8s.io/v1/namespaces/${namespace}/endpointslices`,
-  ];
-  await plane.waitUntil(`no object in ${namespace} has a missing owner`, async () => {
-    const objects = (await Promise.all(paths.map((path) => plane.api.list(path)))).flat();
-    const uids = objects.map(({ metadata }): unknown => metadata.uid);
-    const owners = objects.map((one) => read(one, 'metadata', 'ownerReferences', '0', 'uid'));
-    return owners.every((uid) => uid === undefined || uids.includes(uid));
-  });
+/** Returns the ID of the first line of the list, which must name the accident. */
+async function findInList(
+  { kind, action }: Accident,
+  period: string,
+  { operator: { plane }, target, selection }: AccidentScene,
+): Promise<string> {
+  const [since = '', until = ''] = period.split('..');
+  // Outside a namespace, the writes of other seeds keep an action from ending.
+  const range = ['--since', since, ...(kind.isClusterScoped ? ['--until', until] : [])];
+  await plane.isBackedUp();
+  const { out, err } = await callE2d('undo', ...range, ...selection, ...plane.storeFlags);
+  const [, line = ''] = out.split('\n');
+  // The middle of a long name may be cut.
+  const name = target.metadata.name.slice(-10);
+  expect(line, out + err).toMatch(new RegExp(` ${verbs[action]} .*/\\S*${name}\\b`));
+  return line.split(' ')[0]!;
 }

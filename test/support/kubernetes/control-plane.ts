@@ -22,6 +22,7 @@ const controllers = [
   'root-ca-certificate-publisher-controller',
   'daemonset-controller',
   'deployment-controller',
+  'job-controller',
   'replicaset-controller',
   'statefulset-controller',
   'endpointslice-controller',

@@ -38,9 +38,12 @@ export function write(object: object, [step = '', ...rest]: readonly Step[], val
 /** Does what a person at a terminal does: edits objects, runs e2d, and pastes what it prints. */
 export class Operator {
   readonly plane: ControlPlane;
+  readonly #query: string;
 
-  constructor(plane: ControlPlane) {
+  /** `name` is the field manager, which e2d shows as the writer. */
+  constructor(plane: ControlPlane, name = 'person') {
     this.plane = plane;
+    this.#query = `?fieldManager=${name}`;
   }
 
   async revision(): Promise<string> {
@@ -74,7 +77,7 @@ export class Operator {
 
   /** Like `kubectl create`. Server-side apply reads YAML, which cannot hold every character. */
   async create(body: Manifest): Promise<void> {
-    const path = (await this.plane.api.pathOf(body)).replace(/\/[^/]+$/, '?fieldManager=person');
+    const path = (await this.plane.api.pathOf(body)).replace(/\/[^/]+$/, this.#query);
     const response = await this.plane.api.request('POST', path, { body });
     parseResponse(response, z.unknown());
   }
@@ -85,7 +88,7 @@ export class Operator {
     change: (object: KubernetesObject) => void,
     subresource = '',
   ): Promise<void> {
-    const path = `${await this.plane.api.pathOf(target)}${subresource}?fieldManager=person`;
+    const path = `${await this.plane.api.pathOf(target)}${subresource}${this.#query}`;
     const response = await this.plane.waitUntil('no other write interferes', async () => {
       const body = await this.get(target);
       change(body);
