@@ -13,7 +13,7 @@ import { powerOff } from '../../support/pods/nodes.ts';
 import { docsShellBlocks, printed } from '../../support/printed-blocks.ts';
 import { previewedRevisions, type Restore, restore, startWriter } from './restore-steps.ts';
 import { confirming, eventually, inPod, sh } from './shell.ts';
-import { undoAccidents, undoScaleDown } from './undo-accidents.ts';
+import { undoAccidents, undoCronJobEdit, undoScaleDown } from './undo-accidents.ts';
 
 const unreachable = "If the backup's pod is unreachable";
 const locations = [...docsShellBlocks().keys()].filter(
@@ -211,6 +211,8 @@ test('e2d undo saves two volumes, and works on the node without the pod', () =>
   undoAccidents(block(unreachable)));
 
 test('e2d undo gives a scaled-down StatefulSet its old volumes back', undoScaleDown);
+
+test('e2d undo does not make a CronJob run twice', undoCronJobEdit);
 
 test('the backup continues with the certificate from kubeadm certs renew', async () => {
   const serial = async () =>

@@ -1,4 +1,4 @@
-/** The accidents that need a kubelet: volumes with data, and a backup pod that is unreachable. */
+/** The accidents that need a kubelet: volumes with data, a job that runs, and a backup pod that is unreachable. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { z } from 'zod';
@@ -66,6 +66,37 @@ export async function undoScaleDown(): Promise<void> {
   expect(await claims()).toBe(before);
   expect(await sh('kubectl get pv -o jsonpath={..phase}')).toBe('Bound Bound');
   await sh('kubectl delete namespace db; kubectl delete pv --all');
+}
+
+/** With its old status, the CronJob would take today's run for missed, and start it again. */
+export async function undoCronJobEdit(): Promise<void> {
+  const inBatch = 'kubectl -n batch';
+  const due = new Date(Date.now() + 90_000);
+  const pod = {
+    containers: [{ name: 'report', image: await buildImage(), command: ['true'] }],
+    restartPolicy: 'Never',
+    tolerations: [{ operator: 'Exists' }],
+  };
+  const spec = {
+    schedule: `${due.getUTCMinutes()} ${due.getUTCHours()} * * *`,
+    timeZone: 'UTC',
+    jobTemplate: { spec: { ttlSecondsAfterFinished: 5, template: { spec: pod } } },
+  };
+  const metadata = { name: 'report' };
+  await create('batch', [{ apiVersion: 'batch/v1', kind: 'CronJob', metadata, spec }]);
+  await pause(betweenActionsMs);
+  await sh(`${inBatch} set env cronjob/report MODE=wrong`);
+  const field = (path: string) => `${inBatch} get cronjob/report -o jsonpath={${path}}`;
+  const succeeded = await eventually(`${field('.status.lastSuccessfulTime')} | grep .`);
+  await eventually(`[ -z "$(${inBatch} get jobs -o name)" ]`);
+
+  await undoInPod('changed cronjobs/report');
+  await pause(observationMs / 2);
+  expect(await sh(field('..env'))).toBe('');
+  expect(await sh(field('.status.lastSuccessfulTime'))).toBe(succeeded);
+  const started = '--field-selector involvedObject.kind=CronJob,reason=SuccessfulCreate';
+  expect(await sh(`${inBatch} get events ${started} -o jsonpath={..count}`)).toBe('1');
+  await sh('kubectl delete namespace batch');
 }
 
 async function undoLockout(onNode: string): Promise<void> {
