@@ -18,6 +18,16 @@ export const verificationGuards: readonly Guard[] = [
     caughtBy: inFetchPlan('a mismatch names the point'),
   },
   {
+    id: 'S35-verify-export',
+    rule: 'S35',
+    guard: 'an export that the replay has written is compared with the digest',
+    prevents: 'An export has data that etcd never held.',
+    file: 'src/cluster/restore/fetch-plan.ts',
+    find: 'if (isIntact)',
+    without: 'if (true)',
+    caughtBy: inFetchPlan('a mismatch in an export'),
+  },
+  {
     id: 'S35-verify-snapshot',
     rule: 'S35',
     guard: 'a snapshot is compared with its digest',

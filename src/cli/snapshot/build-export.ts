@@ -95,8 +95,12 @@ async function build(plan: RestorePlan, context: BuildContext): Promise<BuiltFil
   const { invocation, to: file, signal } = context;
   const isRebuilt = needsRebuild(plan, context);
   let stored: DatabaseState = { sizeBytes: 0, alarms: [] };
+  const lastRevision = plan.ranges.at(-1)?.last;
+  let bump =
+    lastRevision === undefined ? null : await bumpAt({ entry, revision: lastRevision }, context);
   const fetched = await fetchPlan(plan, {
     ...context,
+    asExport: { bumpTo: bump?.revision, clearsMembers: context.clearsMembers },
     // A rebuilt file is synced when it is sealed.
     isScratch: isRebuilt,
     skipsVerification: isOn('skip-verification', invocation),
@@ -106,7 +110,8 @@ async function build(plan: RestorePlan, context: BuildContext): Promise<BuiltFil
     },
   });
   printWarnings(fetched.warnings, invocation);
-  const bump = isRebuilt ? await prepare(plan, fetched, context).catch(throwAsDamage) : null;
+  if (isRebuilt && !fetched.isExport)
+    bump = await prepare(plan, fetched, context).catch(throwAsDamage);
   const built = isRebuilt ? await readDatabaseState(file) : null;
   printWarnings(exportWarnings({ entry, stored, built }), invocation);
   const { sha256, hasTrailer, verifiedRevision, keys = await countKeys(file, signal) } = fetched;
@@ -126,16 +131,20 @@ function bumpOf({ bump, invocation }: BuildRequest): BuildRequest['bump'] {
   return amount === undefined ? bump : (point, stored) => revisionBumpFor(point, amount, stored);
 }
 
+async function bumpAt(point: ExportedPoint, request: BuildRequest): Promise<RevisionBump | null> {
+  return bumpOf(request)?.(point, await readStoredRevisions(request.backup)) ?? null;
+}
+
 async function prepare(
   { entry }: RestorePlan,
   { verifiedRevision, verifiedDigest }: FetchedPlan,
   context: BuildContext,
 ): Promise<RevisionBump | null> {
-  const { to: file, workDir, backup, signal } = context;
+  const { to: file, workDir, signal } = context;
   const { size } = await stat(file);
   await requireSpaceForFile(file, size);
   const point = { entry, revision: (await readDatabaseEnd(file)).revision };
-  const bump = bumpOf(context)?.(point, await readStoredRevisions(backup)) ?? null;
+  const bump = await bumpAt(point, context);
   const onProgress = (share: number) => context.onDefragment(share * size, size);
   onProgress(0);
   const binaries = () => etcdFor(entry, context);

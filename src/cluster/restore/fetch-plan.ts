@@ -20,7 +20,7 @@ import type { BackupReader } from '../backup/listing/backup-reader.ts';
 import type { OpenSnapshots } from '../backup/open-snapshots.ts';
 import { type FetchRequest, fetchSnapshot } from '../backup/snapshots/fetch-snapshot.ts';
 import { type DigestCheck, digestCheckFor } from './digest-check.ts';
-import type { BuiltStatus } from './offline/replay.ts';
+import type { BuiltStatus, ExportChanges } from './offline/replay.ts';
 import { replayChanges } from './offline/replay-changes.ts';
 import { refuseNewerSnapshot } from './refuse-newer.ts';
 import { traced } from './traced.ts';
@@ -47,6 +47,8 @@ export interface FetchPlanRequest extends FetchRequest {
   readonly skipsVerification?: boolean;
   /** The bytes to leave free for others who write to the same disk. */
   readonly reserveBytes?: number;
+  /** Lets the replay write an export, which saves `prepareExport`. See `isExport`. */
+  readonly asExport?: ExportChanges | undefined;
 }
 
 export type RestoreProgressCallbacks = Required<Pick<FetchPlanRequest, 'onProgress' | 'onReplay'>> &
@@ -65,6 +67,8 @@ export interface FetchedPlan {
   readonly sha256: string;
   /** Absent unless the builder wrote the file. */
   readonly built?: BuiltStatus;
+  /** Set if the replay has followed `asExport`. That needs a digest of the last revision. */
+  readonly isExport?: true;
   /** True if the file ends with etcd's own SHA-256. */
   readonly hasTrailer: boolean;
   readonly warnings: readonly string[];
@@ -121,18 +125,26 @@ export async function fetchPlan(
     return found;
   };
   const replayRequest = { ...request, binaries, hasTrailer, onRevision, keepFrom, carried };
-  const replaying = replay(plan, replayRequest, steps);
+  const asExport = keepFrom === revision ? request.asExport : undefined;
+  const replaying = replay(plan, { ...replayRequest, asExport }, steps);
   const { digest, ...replayed } = await traced('replay', replaying);
+  const sha256 = createHash('sha256')
+    .update(`${contentSha256} ${revision} ${digest}`)
+    .digest('hex');
+  const result = { ...replayed, sha256, hasTrailer: false, ...verified };
+  if (asExport !== undefined && replayed.built !== undefined) {
+    const isIntact = (await scan(revision)).at(asExport.bumpTo ?? revision) === check?.digest;
+    if (isIntact) return { ...result, keys, isExport: true };
+    // S28: only a file with its history shows up to which revision the backup is intact.
+    return fetchPlan(plan, { ...request, asExport: undefined }, steps);
+  }
   await afterReplay?.compare(scan);
   // S35: only the snapshot has a stored digest, and the file was rewritten since that comparison.
   if (carried && (await scan(revision)).at(revision) !== carried.at(revision)) {
     const what = `its keys at revision ${revision} do not match the snapshot and its changes`;
     throw new DigestError({ plan, what, lastGoodRevision: fileRevision });
   }
-  const sha256 = createHash('sha256')
-    .update(`${contentSha256} ${revision} ${digest}`)
-    .digest('hex');
-  return { ...replayed, sha256, hasTrailer: false, ...verified, keys };
+  return { ...result, keys };
 }
 
 /** S34: a plan can continue an encrypted snapshot with the change log of another one. */
@@ -207,6 +219,7 @@ async function replay(
     etcdVersion: entry.kind === 'e2d' ? entry.record.etcdVersion : undefined,
     // Otherwise the database would grow by a day of changes, and might exceed etcd's quota.
     forgetBefore: () => keepFrom,
+    asExport: request.asExport,
     // The download has already checked the SHA-256 at the end of the database.
     integrity: request.hasTrailer ? 'known' : 'pages',
     onWarning: (message) => warnings.push(message),

@@ -56,7 +56,9 @@ export async function buildDatabase(replay: Replay): Promise<void> {
     root.add(Buffer.from('key'), bucketValue(records.finish()), true);
     return root.finish();
   });
-  const keys = await rewriteDatabase({ file, directory, index, added, compactTo, signal });
+  const isExport = feed.isDone && replay.asExport !== undefined;
+  const result = isExport ? { ...replay.asExport, compactTo: feed.revision } : { compactTo };
+  const keys = await rewriteDatabase({ file, directory, index, added, ...result, signal });
   replay.onBuilt?.({ revision: feed.revision, keys, sizeBytes: (await stat(file)).size });
 }
 

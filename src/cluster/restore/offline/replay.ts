@@ -9,6 +9,12 @@ import type { RestoreRequest, SnapshotStatus } from './snapshot-tool.ts';
 
 export type BuiltStatus = Omit<SnapshotStatus, 'hash'>;
 
+/** What an export changes, besides compacting all history. `Rewrite` describes the fields. */
+export interface ExportChanges {
+  readonly bumpTo: number | undefined;
+  readonly clearsMembers: boolean | undefined;
+}
+
 export interface ReplayRequest {
   /**
    * The database of a full snapshot. It is replaced by one that also holds the changes. After a
@@ -40,6 +46,8 @@ export interface ReplayRequest {
   readonly etcdVersion?: string | undefined;
   /** Returns the revision up to which history may be compacted. By default none of it may. */
   readonly forgetBefore?: () => number;
+  /** Makes the builder's last file an export, whatever `forgetBefore` says. */
+  readonly asExport?: ExportChanges | undefined;
   /** The bytes that must stay free for other users of the same disk. */
   readonly reserveBytes?: number;
 }

@@ -12,7 +12,10 @@ import type { KeyChanges } from '../../../../src/cluster/backup/digests/key-dige
 import { digestsOfFile } from '../../../../src/cluster/backup/digests/scan-database.ts';
 import type { OpenSnapshots } from '../../../../src/cluster/backup/open-snapshots.ts';
 import { fetchPlan } from '../../../../src/cluster/restore/fetch-plan.ts';
-import type { ReplayRequest } from '../../../../src/cluster/restore/offline/replay.ts';
+import type {
+  ExportChanges,
+  ReplayRequest,
+} from '../../../../src/cluster/restore/offline/replay.ts';
 import { replayChanges } from '../../../../src/cluster/restore/offline/replay-changes.ts';
 import { BackupFixture, second } from '../../../support/built-backup.ts';
 import { writeBuckets } from '../../../support/edit-database.ts';
@@ -37,9 +40,11 @@ const steps = {
     return { contentSha256: '', hasTrailer: true, ...file.unpacked };
   },
   readDatabaseEnd: async () => ({ revision: file.revision }),
-  replayChanges: async ({ changes, forgetBefore }: ReplayRequest) => {
+  replayChanges: async ({ changes, forgetBefore, asExport, onBuilt }: ReplayRequest) => {
     for await (const run of changes) file.revision = run.at(-1)?.revision ?? file.revision;
     if (file.compacts) file.first = Math.min(file.revision, forgetBefore?.() ?? 0);
+    if (asExport) file.first = file.revision;
+    onBuilt?.({ revision: file.revision, keys: 0, sizeBytes: 0 });
     if (file.losesKeys) file.wrongId = file.id;
     return file.revision;
   },
@@ -60,7 +65,10 @@ const steps = {
 } as unknown as Parameters<typeof fetchPlan>[2];
 
 let store: BackupFixture;
+let asExport: ExportChanges | undefined;
+const plainExport = { bumpTo: undefined, clearsMembers: false };
 beforeEach(() => {
+  asExport = undefined;
   store = new BackupFixture();
   Object.assign(file, { wrongId: '', scans: 0, compacts: false, losesKeys: false, unpacked: {} });
 });
@@ -106,6 +114,7 @@ async function restore(
       {
         ...{ backup, workDir, to: join(workDir, 'content'), signal: new AbortController().signal },
         skipsVerification,
+        asExport,
         snapshots: store.view as unknown as OpenSnapshots,
         binaries: async () => ({ version: seeker.etcdVersion }) as EtcdBinaries,
       },
@@ -184,6 +193,22 @@ test.each([11, 13, 16, 20])('S28: a mismatch names the point before revision %i'
   const revision = wrong - 1;
   await expect(restore()).rejects.toMatchObject({ code, restorePoints: [`${id}@${revision}`] });
   expect(await restore({ kind: 'revision', revision, from: id })).toBe(revision);
+});
+
+test('an export is built in one pass only if its last revision has a digest', async () => {
+  asExport = plainExport;
+  await log(snapshotAt(10), proofOf(11, 15), pending);
+  expect(await restore({ kind: 'revision', revision: 15 })).toBe(15);
+  expect(file).toMatchObject({ first: 15, revision: 15, scans: 1 });
+  expect(await restore()).toBe(15);
+  expect(file).toMatchObject({ first: 10, revision: 20 });
+});
+
+test('S35: a mismatch in an export names the last intact point too', async () => {
+  asExport = plainExport;
+  const { id } = await log(snapshotAt(10), proofOf(11, 15, 13), proofOf(16, 20, 13));
+  const outcome = await restore().catch((error) => error);
+  expect(outcome).toMatchObject({ code, restorePoints: [`${id}@12`] });
 });
 
 test('S35: a wrong snapshot is not given up without an operator', async () => {

@@ -63,6 +63,24 @@ test('S4: the history does not depend on how often the database was rewritten', 
 });
 
 test.each([
+  [undefined, 1_000_000],
+  [1_000, 1_000_000],
+  [1_000, 1],
+])(
+  'a replay writes the same export as a second pass (bump %s, batches of %i)',
+  async (bumpTo, batchBytes) => {
+    const writes = [[put('a'), put('b')], [put('a', 2, 50_000)], [put('c')], [deletion('b')]];
+    const asExport = { bumpTo, clearsMembers: true };
+    const buckets = { alarm: { full: Buffer.of(1) }, members: { old: Buffer.of(1) } };
+    const [once, twice] = [await emptyDatabase(buckets), await emptyDatabase(buckets)];
+    await once.replay(writes, { batchBytes, asExport });
+    await twice.replay(writes, { batchBytes });
+    await prepareExport({ ...twice, ...asExport });
+    expect(await readBuckets(once.file)).toEqual(await readBuckets(twice.file));
+  },
+);
+
+test.each([
   ['skips a version', [put('a', 3)]],
   ['creates a key that exists', [put('a')]],
   ['deletes a missing key', [put('b'), deletion('c')]],
