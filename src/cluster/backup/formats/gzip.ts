@@ -2,8 +2,8 @@ import { promisify } from 'node:util';
 import { constants, crc32, deflateRaw, deflateRawSync, type ZlibOptions } from 'node:zlib';
 import { mapBlocks, maxOutputBytes, takeOutput } from './blocks.ts';
 
-/** The fastest level for etcd databases. Higher levels barely reduce the size. */
-const level = 3;
+/** It saves a tenth of a database compared with level 3. Higher levels barely reduce the size. */
+const level = 4;
 /** It has no file name and no timestamp, which lets a reader recognize the right key. */
 export const gzipHeader: Uint8Array = Buffer.from('1f8b08000000000000ff', 'hex');
 const lastBlock = Buffer.from('010000ffff', 'hex');

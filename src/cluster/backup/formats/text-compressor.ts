@@ -6,7 +6,8 @@ import { gzipHeader, gzipTrailer } from './gzip.ts';
 const blockBytes = 216 * 1024;
 /** Leaves space for the text that fills a block. */
 const bufferBytes = 256 * 1024;
-const level = 3;
+/** It saves a sixth compared with level 3. Higher levels barely reduce the size. */
+const level = 5;
 /** The maximum distance of a back-reference in a deflate stream. */
 const windowBytes = 32 * 1024;
 const sampleBytes = 8;

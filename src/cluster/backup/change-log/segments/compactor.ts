@@ -35,8 +35,13 @@ import { KeyCollector, type SegmentKeys } from './segment-keys.ts';
 
 /** With a segment every 5 s, the levels cover 1 minute, 12 minutes and 2.4 hours. */
 const topLevel = 3;
-/** Bounds the memory of a merge. Sources that are larger together get only an index. */
-const maxCopyBytes = 16 * 1024 * 1024;
+/**
+ * Sources that are larger together get only an index. Copies save requests, but a restore takes
+ * longer to replay such sources than to request them, so a copy would only waste space.
+ */
+const maxCopyBytes = 2 * 1024 * 1024;
+/** Bounds the memory of a merge. A larger segment is downloaded twice instead. */
+const maxBufferedBytes = 16 * 1024 * 1024;
 /** Larger segments are read as streams, so that they do not block the event loop (S17). */
 const maxUnpackAtOnceBytes = 32 * 1024;
 
@@ -180,7 +185,7 @@ export class Compactor {
     const known = hasCopies ? undefined : changedKeysOf?.(name);
     if (known !== undefined) return { index: indexSegment(name, known), copies: [] };
     const keys = key === null ? [] : [key];
-    const fits = segment.storedBytes <= maxCopyBytes;
+    const fits = segment.storedBytes <= maxBufferedBytes;
     const bytes = fits ? Buffer.concat(await readAllChunks(objects, segment.key, bounds)) : null;
     const content = bytes && bytes.length <= maxUnpackAtOnceBytes ? unpack(bytes, key) : bytes;
     const open = async () => (content ? chunksOf([content]) : objects.read(segment.key, bounds));

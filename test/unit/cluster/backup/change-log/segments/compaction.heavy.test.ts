@@ -363,15 +363,20 @@ describe('compaction', () => {
     expect(events).toEqual(backup.written.flatMap((revision) => revision.events));
   });
 
-  test('writes only an index for large segments', async () => {
-    const backup = await new Backup().grow(12);
-    const list = backup.objects.list.bind(backup.objects);
-    backup.objects.list = async (...args) =>
-      (await list(...args)).map((one) => ({ ...one, sizeBytes: 20 * 2 ** 20 }));
-    await backup.compacted(0);
-    expect(backup.merged()).toEqual([expect.stringMatching(/000000000011-index-1-000000000034$/)]);
-    await backup.expectIntact();
-  });
+  test.each([200 * 1024, 20 * 2 ** 20])(
+    'writes only an index for segments of %i bytes',
+    async (sizeBytes) => {
+      const backup = await new Backup().grow(12);
+      const list = backup.objects.list.bind(backup.objects);
+      backup.objects.list = async (...args) =>
+        (await list(...args)).map((one) => ({ ...one, sizeBytes }));
+      await backup.compacted(0);
+      expect(backup.merged()).toEqual([
+        expect.stringMatching(/000000000011-index-1-000000000034$/),
+      ]);
+      await backup.expectIntact();
+    },
+  );
 
   test('S19: runs once in twelve segments, and reports a failing backup store once', async () => {
     const backup = await new Backup().grow(5);
