@@ -9,14 +9,17 @@ import type { Write } from '../../cluster/restore-keys/undo/classify-writes.ts';
 import {
   findAction,
   findCutActions,
-  findWrites,
   type Mistake,
 } from '../../cluster/restore-keys/undo/find-actions.ts';
 import { spanOf } from '../../cluster/restore-keys/undo/group-actions.ts';
 import type { ListedAction } from '../../cluster/restore-keys/undo/inspect-actions.ts';
 import { leaveOutRoutine, mistakeOf } from '../../cluster/restore-keys/undo/nearby-writes.ts';
 import type { Period } from '../../cluster/restore-keys/undo/period-writes.ts';
-import { awaitLaterChanges, readUndoSource } from '../../cluster/restore-keys/undo/undo-source.ts';
+import {
+  awaitLaterChanges,
+  readPeriod,
+  readUndoSource,
+} from '../../cluster/restore-keys/undo/undo-source.ts';
 import { countOf } from '../output/amounts.ts';
 import { commandFlag, isOn } from '../own-flags.ts';
 import { applyKeys, type KeyRun, type KeyTask, listsAllKeys } from '../snapshot/apply-keys.ts';
@@ -41,8 +44,7 @@ export async function revert(
       context,
     );
     if ('since' in target) {
-      const found = await findWrites(target, selector, backup);
-      const source = await readUndoSource(found, selector, backup);
+      const { found, source } = await readPeriod(target, selector, backup);
       const cut = await findCutActions(target, found, selector, backup);
       for (const action of cut) context.warn(describeCut(action, found, root));
       return { ...source, writes: found.writes, routine: [], actions: [] };

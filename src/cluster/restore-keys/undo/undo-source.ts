@@ -16,11 +16,12 @@ import type { RestoreContext } from '../request.ts';
 import { printableKey, type Selector, selectorOf } from '../selector.ts';
 import type { StoredValue } from '../stored-values.ts';
 import { deletedByHelm, effectsOfEdits, volumeKeyOf, withDependents } from './dependents.ts';
-import type { BackupEnd, Mistake } from './find-actions.ts';
+import { type BackupEnd, findWrites, type Mistake } from './find-actions.ts';
 import { Deletions, findDeletions } from './find-deletions.ts';
 import { isDeletion } from './group-actions.ts';
 import { type KeyHistory, readKeyHistories, readValuesBefore } from './key-histories.ts';
 import { findLastPass } from './last-pass.ts';
+import type { Period } from './period-writes.ts';
 
 /** What the planner needs to undo a mistake. */
 export interface UndoSource {
@@ -49,6 +50,34 @@ export async function awaitLaterChanges(
         'value they changed is a conflict.',
     );
     return { ...context, endsAt };
+  }
+}
+
+/**
+ * Reads the selected writes of a period. If it has none, the selection can still name an object that
+ * Kubernetes deleted later because of the period's other writes, as e2d's own advice does.
+ */
+export async function readPeriod(
+  period: Period,
+  selector: Selector,
+  context: RestoreContext & BackupEnd,
+) {
+  const read = async (writesOf: Selector) => {
+    const found = await findWrites(period, writesOf, context);
+    return { found, source: await readUndoSource(found, selector, context) };
+  };
+  const isEmpty = (error: unknown) =>
+    error instanceof E2dError && error.code === 'E2D_ACTION_UNKNOWN';
+  try {
+    return await read(selector);
+  } catch (error) {
+    const isObject = (key: string) => parseObjectKey(key, selector.root) !== null;
+    if (!isEmpty(error) || !selector.selection.names.some(isObject)) throw error;
+    const ofAll = await read({ ...selector, matches: isObject }).catch((other: unknown) =>
+      Promise.reject(isEmpty(other) ? error : other),
+    );
+    if (ofAll.source.outcomes.size === 0) throw error;
+    return ofAll;
   }
 }
 

@@ -186,6 +186,23 @@ describe('S39: a good edit', () => {
   });
 });
 
+test('a period finds a named object that Kubernetes deleted later because of it', async () => {
+  const [key, other] = ['/registry/configmaps/a/a', '/registry/configmaps/b/a'];
+  const changes = {
+    1: change(namespace, terminating),
+    6: del(key),
+    7: del(other),
+    9: change(namespace, active),
+  };
+  const { undoOnly, written } = await clusterAfter(
+    { [key]: objectOf(), [other]: objectOf() },
+    changes,
+  );
+  expect((await undoOnly('10..11', '--key', other, '--yes')).err).toContain('has no change');
+  expect(await undoOnly('10..11', '--key', key, '--yes')).toMatchObject({ exit: 0 });
+  expect(Object.keys(written)).toEqual([key]);
+});
+
 test('an undo prints no way back that would be refused', async () => {
   const [key, claim] = [
     '/registry/statefulsets/a/a',
