@@ -37,10 +37,12 @@ export class PageSummaries {
   readonly #record = new RecordReader();
   readonly #content = new Words();
   readonly #thread: HashThread | null;
+  readonly #pushEvent: typeof pushHashedEvent;
 
   /** Drain the thread before the summaries are spilled or read. */
-  constructor(summaries: SpilledWords, thread: HashThread | null) {
+  constructor(summaries: SpilledWords, thread: HashThread | null, pushEvent = pushHashedEvent) {
     this.#summaries = summaries;
+    this.#pushEvent = pushEvent;
     this.#thread = thread;
     if (thread !== null) thread.onWord = (at, word) => summaries.set(at, word);
   }
@@ -130,7 +132,7 @@ export class PageSummaries {
     if (thread?.tryAdd(this.#summaries.length + headWords + content.length, revision, event)) {
       content.pushWide(revision);
       for (let word = 0; word < 2 * hashWords; word += 1) content.push(0);
-    } else pushHashedEvent(content, revision, event);
+    } else this.#pushEvent(content, revision, event);
   }
 
   #addBucket({ view, valueStart, valueEnd: end }: ScannedEntry, id: number): number {

@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { BoltStream } from '../../../adapters/etcd/data-dir/bolt-stream.ts';
 import { InvalidDatabase } from '../../../adapters/etcd/data-dir/bolt-tree.ts';
 import { HashThread } from './hash-thread.ts';
-import { eventWords } from './hashed-event.ts';
+import { eventWords, type pushHashedEvent } from './hashed-event.ts';
 import { KeyDigests } from './key-digests.ts';
 import { PageSummaries } from './page-summaries.ts';
 import { SpilledWords } from './spilled-words.ts';
@@ -28,6 +28,7 @@ interface ScanOptions {
   /** The first revision whose digest is wanted. The result always has that of the last one. */
   readonly from: number;
   readonly signal: AbortSignal;
+  readonly pushEvent?: typeof pushHashedEvent;
 }
 
 export type ScanDatabase = (options: ScanOptions) => DatabaseScan;
@@ -45,6 +46,20 @@ export async function digestsOfFile(path: string, options: ScanOptions): Promise
   const isThreaded = (await stat(path)).size >= minThreadedBytes && availableParallelism() > 1;
   const thread = isThreaded ? await HashThread.start(options.signal) : null;
   return scanFile(path, databaseScanIn(tmpdir(), thread)(options)).finally(() => thread?.stop());
+}
+
+/** Yields the events of a database in revision order, hashed by `pushEvent`, in a reused list. */
+export async function* hashedEventsOf(
+  chunks: AsyncIterable<Uint8Array>,
+  options: Required<Pick<ScanOptions, 'signal' | 'pushEvent'>>,
+): AsyncGenerator<Words> {
+  const scan = new OnePassScan(tmpdir(), { ...options, from: Infinity }, null);
+  try {
+    for await (const chunk of chunks) await scan.add(chunk);
+    yield* scan.eventsOf((await scan.buckets()).keys);
+  } finally {
+    await scan.discard();
+  }
 }
 
 /** Returns the number of keys in a database, or null if it is damaged. */
@@ -94,7 +109,7 @@ class OnePassScan implements DatabaseScan {
     this.#options = options;
     this.#thread = thread;
     this.#spilled = new SpilledWords(directory);
-    this.#pages = new PageSummaries(this.#spilled, thread);
+    this.#pages = new PageSummaries(this.#spilled, thread, options.pushEvent);
   }
 
   async add(chunk: Uint8Array): Promise<void> {
@@ -107,12 +122,17 @@ class OnePassScan implements DatabaseScan {
     }
   }
 
-  async finish(): Promise<KeyDigests> {
+  async buckets(): Promise<{ readonly keys: number; readonly meta: number }> {
     const pages = this.#pages;
     const { rootPage } = this.#stream.end();
     await this.#thread?.drain(this.#options.signal);
     const [keys, meta] = [pages.find(rootPage, 'key'), pages.find(rootPage, 'meta')];
     if (keys === 0 || meta === 0) throw new InvalidDatabase("it lacks etcd's buckets");
+    return { keys, meta };
+  }
+
+  async finish(): Promise<KeyDigests> {
+    const [pages, { keys, meta }] = [this.#pages, await this.buckets()];
     // A compaction that is only scheduled may already have removed some records.
     const scheduled = pages.find(meta, 'scheduledCompactRev');
     const compacted = Math.max(1, scheduled, pages.find(meta, 'finishedCompactRev'));
@@ -120,14 +140,14 @@ class OnePassScan implements DatabaseScan {
     const revision = Math.max(compacted, last?.getWide(last.length - eventWords) ?? 0);
     if (!Number.isSafeInteger(revision)) throw new InvalidDatabase('its revision is too high');
     const first = Math.max(this.#options.from, compacted);
-    return KeyDigests.ofBatches(this.#eventsOf(keys), { first, revision });
+    return KeyDigests.ofBatches(this.eventsOf(keys), { first, revision });
   }
 
   discard(): Promise<void> {
     return this.#spilled.close();
   }
 
-  async *#eventsOf(bucket: number): AsyncGenerator<Words> {
+  async *eventsOf(bucket: number): AsyncGenerator<Words> {
     let revision = 0;
     for (const events of this.#pages.events(bucket, 'forwards')) {
       for (let at = 0; at < events.length; at += eventWords) {

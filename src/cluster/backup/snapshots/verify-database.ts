@@ -30,19 +30,31 @@ export async function verifyRecordedDatabase(
     await verifyStored(entry, snapshots, bounds);
     return false;
   }
-  const reader = new ChunkReader(checkedStoredChunks(entry, snapshots, bounds));
   try {
     const check = new ContentCheck();
-    const layers = new Layers({ keys, expectedKeyId, fits: hasBoltHeader });
-    for await (const chunk of layers.open(reader)) check.add(chunk);
+    for await (const chunk of recordedDatabase(entry, snapshots, bounds)) check.add(chunk);
     check.finish();
-    if (expectedKeyId !== null && layers.key === null) throw new ForgedSnapshotError(entry.id);
     return true;
   } catch (error) {
     // A wrong checksum is the clearer reason: the object has changed since its upload.
     if (error instanceof E2dError && error.code.startsWith('E2D_SNAPSHOT_'))
       await verifyStored(entry, snapshots, { signal: bounds.signal });
     throw error;
+  }
+}
+
+/** Yields the database in a snapshot of e2d, and then checks the stored bytes against its record. */
+export async function* recordedDatabase(
+  entry: E2dEntry,
+  snapshots: OpenSnapshots,
+  bounds: Omit<FetchRequest, 'to'>,
+): AsyncGenerator<Uint8Array> {
+  const { encryptionKeyId: expectedKeyId } = entry.record;
+  const reader = new ChunkReader(checkedStoredChunks(entry, snapshots, bounds));
+  try {
+    const layers = new Layers({ keys: snapshots.keys, expectedKeyId, fits: hasBoltHeader });
+    yield* layers.open(reader);
+    if (expectedKeyId !== null && layers.key === null) throw new ForgedSnapshotError(entry.id);
   } finally {
     await reader.close();
   }
