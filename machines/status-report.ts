@@ -322,6 +322,8 @@ export interface PeerReport {
   readonly salvage?: Salvage;
   /** Present if a completed check found nothing readable in its damaged data. */
   readonly hasNothingReadable?: true;
+  /** S38: present if it announces that its member's data is damaged. */
+  readonly isDamaged?: true;
   /** Present if its etcd runs, but rejects the credentials of its e2d. */
   readonly isLockedOut?: true;
   /** Present if its etcd runs, or would start, with `--max-learners=0`. */

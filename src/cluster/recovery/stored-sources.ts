@@ -147,10 +147,7 @@ async function allSources(backup: BackupReader, query: RecoveryQuery): Promise<S
     warnings: [
       ...[unplanned, unnamed].flatMap((error) => error?.message ?? []),
       ...newerEtcdWarnings(bestPoint, etcd.version),
-      ...damagedNames.map(
-        (name) =>
-          `The data of ${name} is damaged (rule S38). A cluster that is rebuilt from it keeps the damage.`,
-      ),
+      ...damagedNames.map(damageWarning),
     ],
   };
   if (named === null || named === 'this-node') return { ...found, ...(refusal && { refusal }) };
@@ -177,6 +174,10 @@ async function allSources(backup: BackupReader, query: RecoveryQuery): Promise<S
     ],
     givenUp: await pointsGivenUp(plan, backup, report),
   };
+}
+
+function damageWarning(name: string): string {
+  return `The data of ${name} is damaged (rule S38). A cluster that is rebuilt from it keeps the damage.`;
 }
 
 /** Without quorum, a node may not know the members. The newest snapshot also lists them. */
@@ -236,7 +237,16 @@ export function withoutStore(problem: string, query: RecoveryQuery): StoredSourc
   };
   const latest = latestLineage(query.report.cluster, []);
   const parentLineage = parentLineageOf(query, []);
-  return { snapshots: [], latest, parentLineage, reached: 0, problem, find, sourceOf: find };
+  const damagedNames = lastKnownDamage(query.report);
+  const known = { latest, parentLineage, damagedNames, warnings: damagedNames.map(damageWarning) };
+  return { ...known, snapshots: [], reached: 0, problem, find, sourceOf: find };
+}
+
+/** S38: what the node remembers from its last listing, and what the other nodes announce. */
+function lastKnownDamage({ snapshots, peers, cluster }: StatusReport): string[] {
+  const announced = peers.filter((peer) => peer.isDamaged && peer.clusterId === cluster.id);
+  const listed = snapshots?.health?.damagedMembers ?? [];
+  return [...new Set([...listed, ...announced.map(({ name }) => name)])];
 }
 
 export function sourcesOf(

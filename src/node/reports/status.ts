@@ -522,6 +522,7 @@ function peerReports({ context }: NodeSnapshot): readonly PeerReport[] {
       ...(peer.hasNothingReadable && { hasNothingReadable: true }),
       ...(peer.diskFreeBytes === undefined ? {} : { diskFreeBytes: peer.diskFreeBytes }),
       ...(peer.forbidsLearners && { forbidsLearners: true }),
+      ...(peer.isDamaged && { isDamaged: true }),
       ...(peer.isLockedOut && { isLockedOut: true }),
       ...(peer.unreachable.length > 0 && { unreachable: peer.unreachable }),
       ...(isStuck(peer) && { needsOperator: true }),
