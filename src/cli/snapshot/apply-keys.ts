@@ -26,11 +26,13 @@ import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
 import { StepProgress } from '../output/step-progress.ts';
 import { isOn, isVerbose } from '../own-flags.ts';
+import type { Session } from '../session.ts';
 import type { BackupHistory } from './backup-history.ts';
+import { isDisputed, refuseDifferingKeys } from './disputed-keys.ts';
 import { withRestoreContext } from './key-session.ts';
 import { renderJson, renderPreview, renderRefusals } from './render-keys.ts';
 
-export interface KeyRun extends RestoreContext {
+export interface KeyRun extends RestoreContext, Session {
   readonly invocation: Invocation;
   readonly progress: StepProgress;
 }
@@ -80,8 +82,8 @@ export function withKeyRun(
     };
     const [warn, inform] = [onOwnLine(context.warn), onOwnLine(context.inform)];
     const valueFile = new ValueFile();
-    return work({ ...context, invocation, progress, warn, inform, valueFile }).finally(() =>
-      valueFile.close(),
+    return work({ ...history, ...context, invocation, progress, warn, inform, valueFile }).finally(
+      () => valueFile.close(),
     );
   });
 }
@@ -95,7 +97,9 @@ export async function applyKeys(task: KeyTask, context: KeyRun): Promise<number>
     overwrite: isOn('overwrite', invocation),
     includeExpired: isOn('include-expired', invocation),
     force: isOn('force', invocation),
+    isDisputed: isDisputed(context),
   };
+  if (options.isDisputed) await refuseDifferingKeys([...task.values.keys()], context);
   const [isDryRun, isJson] = [isOn('dry-run', invocation), isOn('json', invocation)];
   const asksAfter = isDryRun || isOn('yes', invocation) ? null : await liveRevision(context);
   let groups = await progress.during('Comparing', () =>

@@ -6,14 +6,19 @@ import type { Session } from '../session.ts';
 /** A transaction of a megabyte has to reach the disks of a quorum. */
 const callTimeoutMs = 15_000;
 
-/** Runs `work` with access to the keys of this node's etcd. */
+/** Runs `work` with access to the keys of this node's etcd, or of the member at `memberUrl`. */
 export async function withRawKeys<T>(
   invocation: Invocation,
   session: Session,
   work: (cluster: RawKeys) => Promise<T>,
+  memberUrl?: string,
 ): Promise<T> {
   const { url, options } = await resolveEtcdAccess(invocation, session);
-  const cluster = new RawKeys(url, { ...options, timeoutMs: callTimeoutMs }, session.signal);
+  const cluster = new RawKeys(
+    memberUrl ?? url,
+    { ...options, timeoutMs: callTimeoutMs },
+    session.signal,
+  );
   try {
     return await work(cluster);
   } finally {

@@ -167,6 +167,8 @@ export interface RestoreOptions {
   readonly force: boolean;
   readonly neverForced?: readonly RefusalReason[];
   readonly includeReserved?: boolean;
+  /** S38: the backup is disputed. */
+  readonly isDisputed?: boolean;
   /** For an undo. A key that is still as the action left it is written without `overwrite`. */
   readonly outcomes?: ReadonlyMap<string, Outcome>;
   readonly deletesCreated?: boolean;

@@ -101,14 +101,16 @@ function checkAmbiguity(
 function checkRestore(
   { key, stored, live }: Compared,
   liveValue: Buffer | undefined,
-  { selector, overwrite }: RestoreOptions,
+  { selector, overwrite, isDisputed }: RestoreOptions,
 ): Verdict | null {
   if (isMarkedForDeletion(stored)) {
     if (!selector.isExplicit(key)) return skip('terminating');
     const message = 'It was already marked for deletion. Pass an earlier --at.';
     return { action: 'refuse', reason: 'terminating', message };
   }
-  if (liveValue?.equals(stored.value)) return skip('unchanged');
+  // S38: etcd may answer from memory while the value in its file is damaged.
+  const isDoubtful = isDisputed && overwrite && selector.isNamed(key);
+  if (liveValue?.equals(stored.value) && !isDoubtful) return skip('unchanged');
   if (live === undefined || overwrite) return null;
   return isMarkedForDeletion(live) ? stillDeleting(key, live, selector.root) : skip('exists');
 }

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { selectorOf } from '../../../../src/cluster/restore-keys/selector.ts';
 import { configMaps, encrypted, type Objects, plan } from './memory-plan.ts';
 
 test('S39: an unencrypted value is refused, unless its resource has another one', async () => {
@@ -80,4 +81,15 @@ describe('S39: a volume with the policy Delete', () => {
     await write();
     expect(cluster.transactions.flat()).toEqual(['namespaces/shop']);
   });
+});
+
+test('S38: during a dispute, --overwrite writes a named key that only seems unchanged', async () => {
+  const keys = { 'configmaps/shop/a': 'text', 'configmaps/shop/b': 'text' };
+  const selector = selectorOf({ namespace: 'shop', names: ['/registry/configmaps/shop/a'] });
+  const outcomes = async (isDisputed: boolean) =>
+    Object.keys(keys).map(
+      (await plan(keys, keys, { selector, overwrite: true, isDisputed })).outcome,
+    );
+  expect(await outcomes(true)).toEqual(['overwrite', 'unchanged']);
+  expect(await outcomes(false)).toEqual(['unchanged', 'unchanged']);
 });
