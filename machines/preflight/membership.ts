@@ -120,12 +120,14 @@ export function checkShrinkData(
 }
 
 /** S38: only warns, because a dispute may last until a member is replaced. */
-export function checkDispute(isDisputed = false): readonly Finding[] {
+export function checkDispute(isDisputed = false, isReplacement = false): readonly Finding[] {
   if (!isDisputed) return [];
   return [
     warning(
       'The backup is disputed. A member that leaves may have the only intact data, and a new one may copy damage (S38).',
-      'Settle the dispute first. "e2d status" shows how.',
+      isReplacement
+        ? 'Continue only if "e2d etcd check" lists this step for the data that is correct.'
+        : 'Settle the dispute first. "e2d etcd check" lists the steps.',
     ),
   ];
 }

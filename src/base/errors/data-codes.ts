@@ -5,9 +5,8 @@ import { say } from './say.ts';
 export const dataCodes: Readonly<Record<string, CodeMeaning>> = {
   E2D_DATA_AGREES: {
     exit: 1,
-    sentence:
-      "The members' data is inconsistent, but the member to replace agrees with the majority.",
-    remedy: 'Run "e2d etcd check" to find the inconsistent member, and replace that one.',
+    sentence: "The members' data differs, but the member to replace is not the wrong one.",
+    remedy: 'Run "e2d etcd check", and follow the steps that it lists.',
   },
   E2D_DATA_AT_STAKE: {
     exit: 1,

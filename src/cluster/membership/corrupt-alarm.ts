@@ -12,29 +12,39 @@ import type { CallOptions, EtcdEndpoint } from '../../adapters/etcd/client/endpo
 import { readClusterRecord } from '../../adapters/etcd/e2d-keys/cluster-record.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { compareData, type HashingDeps } from './compare-data.ts';
-import { findWrongMember } from './compare-members.ts';
 import type { ClusterObservation, EtcdCluster } from './transfer-leadership.ts';
+
+const runCheck = 'Run "e2d etcd check", which lists the keys that differ and the steps of a repair';
 
 interface Replacement {
   readonly member: Member;
   readonly seen: ClusterObservation;
   readonly isPaused: boolean;
   readonly isDespiteMajority: boolean;
+  /** S38: the members that status names as damaged. */
+  readonly damagedMembers?: readonly string[] | undefined;
 }
 
 /**
  * Returns whether replacing a member requires disarming etcd's `corrupt` alarm, which blocks all
  * writes, including the request. That is allowed only if the member can leave immediately, because
  * corrupt data could spread. Throws `E2D_REPLACEMENT_REFUSED` if it cannot, and `E2D_DATA_AGREES`
- * if the member's data does not differ from the majority's, unless `isDespiteMajority` is set.
+ * if another member's data is the wrong one, unless `isDespiteMajority` is set.
  */
 export async function mustDisarmForReplace(
-  { member, seen, isPaused, isDespiteMajority }: Replacement,
+  { member, seen, isPaused, isDespiteMajority, damagedMembers = [] }: Replacement,
   { own, ...deps }: EtcdCluster & HashingDeps,
   bounds: CallOptions,
 ): Promise<boolean> {
   if ((await corruptAlarms(own, bounds)).length === 0) return false;
   const name = memberName(member);
+  // S38: the backup's verdict comes first, because the members may have copied each other.
+  if (damagedMembers.length > 0) {
+    if (!isDespiteMajority && !damagedMembers.includes(name))
+      throw notDamagedError(name, damagedMembers);
+    refuseDelayedRemoval(member, { ...seen, isPaused });
+    return true;
+  }
   const { members } = await compareData(own.url, { ...deps, signal: bounds.signal });
   if (!isDespiteMajority && !isSuspect(name, members)) throw dataAgreesError(name, members);
   refuseDelayedRemoval(member, { ...seen, isPaused });
@@ -103,12 +113,22 @@ function refuseCorruptLeader(
   throw refused(
     `${memberName(member)} would rejoin with a copy of the data on the leader, ${name}, which ` +
       'also differs from the majority.',
-    `${findWrongMember}, and which should lead.`,
+    `${runCheck}.`,
   );
 }
 
 function refused(message: string, remedy: string): E2dError {
   return new E2dError(message, { code: 'E2D_REPLACEMENT_REFUSED', remedy });
+}
+
+function notDamagedError(name: string, damaged: readonly string[]): E2dError {
+  return new E2dError(
+    `The backup shows that the data of ${joinWithAnd(damaged)} is damaged, and not that of ${name} (S38).`,
+    {
+      code: 'E2D_DATA_AGREES',
+      remedy: `${runCheck}. If you are sure that its data is wrong, add --despite-majority.`,
+    },
+  );
 }
 
 function dataAgreesError(name: string, members: readonly HashedMember[]): E2dError {
@@ -128,7 +148,7 @@ function dataAgreesError(name: string, members: readonly HashedMember[]): E2dErr
           'differs.',
         {
           code: 'E2D_DATA_AGREES',
-          remedy: `${findWrongMember}. If you are sure that the majority is wrong, add --despite-majority.`,
+          remedy: `${runCheck}. If you are sure that the majority is wrong, add --despite-majority.`,
         },
       )
     : new E2dError(
@@ -136,8 +156,7 @@ function dataAgreesError(name: string, members: readonly HashedMember[]): E2dErr
           'inconclusive.',
         {
           code: 'E2D_DATA_AGREES',
-          remedy:
-            'Run "e2d etcd check". If you are sure that its data is wrong, add --despite-majority.',
+          remedy: `${runCheck}. If you are sure that its data is wrong, add --despite-majority.`,
         },
       );
 }

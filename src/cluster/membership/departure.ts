@@ -122,7 +122,8 @@ export async function checkDeparturePlan(
 ): Promise<CheckedDeparture> {
   const { member, seen, leaving } = plan;
   const isPaused = (report?.pause ?? null) !== null;
-  const replacement = { member, seen, isPaused, isDespiteMajority };
+  const { damagedMembers, isDisputed } = report?.snapshots?.health ?? {};
+  const replacement = { member, seen, isPaused, isDespiteMajority, damagedMembers };
   const mustDisarm =
     leaving.mayReturn &&
     (await mustDisarmForReplace(replacement, { own: etcd, endpoints, onHashing }, bounds));
@@ -131,10 +132,8 @@ export async function checkDeparturePlan(
     ...plan,
     findings: [
       ...checkDeparture(member, seen),
-      ...(isDespiteMajority
-        ? []
-        : checkLeaderData(member, seen, report?.snapshots?.health?.damagedMembers)),
-      ...checkDispute(report?.snapshots?.health?.isDisputed),
+      ...(isDespiteMajority ? [] : checkLeaderData(member, seen, damagedMembers)),
+      ...checkDispute(isDisputed, leaving.mayReturn),
       ...(await checkJoin(plan, { report, endpoints, bounds })),
     ],
     disarmsThrough: mustDisarm ? other : null,

@@ -7,7 +7,11 @@ import { clientUrlOf, member, status } from '../../../support/builders.ts';
 import { scriptedEndpoint, scriptedPool } from '../../adapters/etcd/scripted-endpoint.ts';
 
 /** Replaces `b` while the alarm is raised and `a` leads. */
-function replace(hashes: Record<string, number>, isDespiteMajority = true) {
+function replace(
+  hashes: Record<string, number>,
+  isDespiteMajority = true,
+  damagedMembers?: string[],
+) {
   const members = Object.keys(hashes).map((name) => member(name));
   const statusOf = (name: string) => ({ ...status(name), leaderId: member('a').id });
   const endpoints = members.map(({ name, id }) =>
@@ -21,7 +25,7 @@ function replace(hashes: Record<string, number>, isDespiteMajority = true) {
   const statuses = Object.fromEntries(members.map(({ id, name }) => [id, statusOf(name)]));
   const seen = { members, statuses } as never;
   return mustDisarmForReplace(
-    { member: member('b'), seen, isPaused: false, isDespiteMajority },
+    { member: member('b'), seen, isPaused: false, isDespiteMajority, damagedMembers },
     { own: endpoints[0]!, endpoints: scriptedPool(...endpoints), onHashing() {} },
     {},
   );
@@ -29,6 +33,11 @@ function replace(hashes: Record<string, number>, isDespiteMajority = true) {
 
 test('S38: a member of a wrong majority can rejoin from the leader that differs', async () => {
   await expect(replace({ a: 7, b: 8, c: 8 })).resolves.toBe(true);
+});
+
+test("S38: the backup's verdict decides, whatever the hashes say", async () => {
+  await expect(replace({ a: 7, b: 7, c: 7 }, false, ['b'])).resolves.toBe(true);
+  await expect(replace({ a: 7, b: 8, c: 7 }, false, ['c'])).rejects.toThrow('not that of b');
 });
 
 test('S2: a member of the minority does not rejoin from a leader that differs too', async () => {
@@ -40,7 +49,7 @@ test.each([
   ['a member under a leader that differs', { a: 7, b: 9, c: 8, d: 8, e: 8 }, true],
 ])('S38: the refusal to replace %s names no other member', async (_, hashes, isDespite) => {
   const { remedy } = await replace(hashes, isDespite).catch((error) => error);
-  expect(remedy).toContain('members-have-different-data.md');
+  expect(remedy).toContain('e2d etcd check');
   expect(remedy).not.toContain('node replace');
 });
 
