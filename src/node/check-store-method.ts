@@ -51,6 +51,14 @@ export async function checkOwnStore(
   return { run: run.number, outcome };
 }
 
+/** S38: a command has just stored a verdict or a confirmation, which status must show at once. */
+export async function readOwnStore(store: NodeStore | null, stopped: AbortSignal) {
+  if (store === null) return false;
+  const signal = deadline(responseTimeoutMs, stopped);
+  await (await untilAborted(store.open(), signal)).catalogue.list({ signal });
+  return true;
+}
+
 /** Returns an error as data, because a refusal of the admin API would lose its code. */
 async function check(store: NodeStore, stopped: AbortSignal): Promise<Outcome> {
   try {

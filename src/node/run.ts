@@ -45,7 +45,7 @@ import { isAuthenticationOn } from '../cluster/users/ask-authentication.ts';
 import { activeNodeActors } from './actors.ts';
 import type { ControlMethods, ControlParameters } from './admin-api/requests.ts';
 import type { BackupDeps } from './backup-service.ts';
-import { checkOwnStore } from './check-store-method.ts';
+import { checkOwnStore, readOwnStore } from './check-store-method.ts';
 import { closeBackup } from './close-backup.ts';
 import { type ComposedNode, composeNode } from './compose.ts';
 import { type Connections, openConnections } from './connections.ts';
@@ -436,6 +436,7 @@ function backupMethods(
     runningOriginal: async ({ order }) =>
       checkOriginal(order?.snapshotId ?? '', { ...deps, snapshots: deps.host.snapshots }, stopped),
     flushBackup: () => flushBackup(deps, stopped),
+    readStore: () => readOwnStore(deps.host.snapshots, stopped),
     checkStore: async (parameters) => checkOwnStore(deps.host.snapshots, parameters, stopped),
   };
 }

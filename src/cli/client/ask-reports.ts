@@ -64,6 +64,12 @@ async function askOrNull(
   return answer;
 }
 
+/** Has a node list its backup store now. Returns false if it has not, as an older e2d does. */
+export async function askToReadStore(node: NodeAddress, signal: AbortSignal): Promise<boolean> {
+  const options = { timeoutMs: 2 * localTimeoutMs, signal };
+  return (await askOrNull(node, { method: 'readStore' }, options)) === true;
+}
+
 /** Adds whether etcd has authentication on, if the node can find that out. */
 export async function askFullStatus(node: NodeAddress, options: AskOptions): Promise<StatusReport> {
   const report = await askStatus(node, options);

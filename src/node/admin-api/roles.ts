@@ -38,6 +38,7 @@ const readOnlyMethods: ReadonlySet<string> = new Set([
   'runningOriginal',
   'receipt',
   'store',
+  'readStore',
 ]);
 
 export function needsOperator(method: string): boolean {

@@ -28,7 +28,7 @@ import { clearRestoreTestDir } from '../../cluster/restore/restore-test-dir.ts';
 import { toErrorInfo } from '../../cluster/shared/to-error-data.ts';
 import type { ControlMethods } from '../admin-api/requests.ts';
 import { ownChartHash } from '../chart-hash.ts';
-import { checkOwnStore } from '../check-store-method.ts';
+import { checkOwnStore, readOwnStore } from '../check-store-method.ts';
 import { closeBackup } from '../close-backup.ts';
 import type { NodeControl } from '../control.ts';
 import { Driver } from '../driver/driver.ts';
@@ -213,6 +213,7 @@ function commandMethods(
       stopped,
       clock,
     }),
+    readStore: () => readOwnStore(backup, stopped),
     checkStore: (parameters) => checkOwnStore(backup, parameters, stopped),
     store: (_, caller) => ({
       ...storeReportOf(config.snapshots, process.env, caller.kind),
