@@ -132,6 +132,17 @@ export function checkDispute(isDisputed = false, isReplacement = false): readonl
   ];
 }
 
+/** S38: only one voter agrees with the backup, which may have followed that voter's damage. */
+export function checkProvisionalDamage(isProvisional = false): readonly Finding[] {
+  if (!isProvisional) return [];
+  return [
+    warning(
+      'The members have different data, and it is not yet certain which is correct. A member that leaves may have the only intact data (S38).',
+      'Bring back any member that is down, and run "e2d etcd check" first.',
+    ),
+  ];
+}
+
 /** S25: warns that a healthy member leaves only when all others are healthy. */
 export function checkDeparture(
   member: Member,

@@ -28,6 +28,7 @@ import { orderGuards } from './order-guards.ts';
 import { peerGuards } from './peer-guards.ts';
 import { planGuards } from './plan-guards.ts';
 import { readinessGuards } from './readiness-guards.ts';
+import { repairGuards } from './repair-guards.ts';
 import { replacementGuards } from './replacement-guards.ts';
 import { restartGuards } from './restart-guards.ts';
 import { restoreFromGuards } from './restore-from-guards.ts';
@@ -82,6 +83,7 @@ export const guards: readonly Guard[] = [
   ...wiringGuards,
   ...writerGuards,
   ...disputeGuards,
+  ...repairGuards,
   ...streamGuards,
   ...adoptionGuards,
   ...unmanagedRestoreGuards,

@@ -324,7 +324,7 @@ export function runE2d(...args: string[]): Promise<Output> {
   return runCommand([...testedE2d, ...args]);
 }
 
-function runCommand(
+export function runCommand(
   [command = '', ...args]: readonly string[],
   variables: NodeJS.ProcessEnv = {},
 ): Promise<Output> {

@@ -50,6 +50,11 @@ export const dataCodes: Readonly<Record<string, CodeMeaning>> = {
     sentence: 'Another operation is blocking the defragmentation.',
     remedy: 'Check "e2d status", then run the command again.',
   },
+  E2D_MEMBERS_DIFFER: {
+    exit: 1,
+    sentence: 'A disputed history cannot be accepted while a member has other data.',
+    remedy: 'Run "e2d etcd check", and follow the steps for the data that is correct.',
+  },
   E2D_RESET_FAILED: {
     exit: 1,
     sentence: "A reset could not remove one of the node's files.",

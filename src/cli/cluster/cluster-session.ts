@@ -59,11 +59,11 @@ export async function inCluster(
  * that its e2d knows, because its own etcd may be under maintenance. Rejects with `E2D_ETCD_FAILED`
  * if there is none, and with the error of `refuseChangeInObserveMode`.
  */
-async function throughQuorum(
+export async function throughQuorum<T>(
   invocation: Invocation,
   session: Session,
-  work: (call: ClusterCall) => Promise<number>,
-): Promise<number> {
+  work: (call: ClusterCall) => Promise<T>,
+): Promise<T> {
   refuseChangeInObserveMode(invocation, session);
   const bounds = { signal: session.signal, timeoutMs: 5_000 };
   return withOwnCluster(invocation, session, async ({ own, endpoints }, node) => {

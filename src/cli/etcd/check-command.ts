@@ -1,15 +1,30 @@
+import { toggle } from '../../base/config/kinds.ts';
+import { option } from '../../base/config/option.ts';
+import { etcdEndpointsFlag } from '../backup/endpoints-flag.ts';
 import { clusterFlags } from '../cluster/cluster-flags.ts';
 import type { Command } from '../command.ts';
-import { json } from '../common-flags.ts';
+import { decryptionKeyFlags, json, store } from '../common-flags.ts';
 
 export const checkCommand: Command = {
   words: ['etcd', 'check'],
   summary: "check the etcd version for known issues, and the members' data for consistency",
-  flags: { json, ...clusterFlags },
+  flags: {
+    values: option(toggle, { help: 'show the values of the keys that differ' }),
+    'show-secrets': option(toggle, { help: 'show the data of Secrets in the output of --values' }),
+    json,
+    ...etcdEndpointsFlag,
+    ...clusterFlags,
+    ...store,
+    ...decryptionKeyFlags,
+  },
   examples: [
     {
-      does: 'Exit with 1 on a problem. Each member in turn pauses writes to hash its data',
+      does: 'Exit with 1 on a problem. Each member in turn may pause writes to hash its data',
       line: 'e2d etcd check',
+    },
+    {
+      does: 'Show the values that differ, and the steps of a repair',
+      line: 'e2d etcd check --values',
     },
     { does: 'Print JSON, including all sources', line: 'e2d etcd check --json' },
   ],

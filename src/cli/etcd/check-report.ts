@@ -1,11 +1,12 @@
+import { idsOf } from '../../../machines/backup/disputes.ts';
 import {
   compareDataHashes,
   type DataVerdict,
   withBackupAnswer,
 } from '../../../machines/membership/compare-data-hashes.ts';
 import { joinWithAnd } from '../../../machines/phrases.ts';
+import { memberName } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { quotedCommand } from '../../../machines/suggested-command.ts';
 import { knownOn } from '../../../machines/versions/hazards.ts';
 import {
   type AvoidableBug,
@@ -18,11 +19,9 @@ import { checksumsOn } from '../../adapters/etcd/binaries/release-checksums.ts';
 import type { Alarm } from '../../adapters/etcd/client/endpoint.ts';
 import { sanitize } from '../../base/errors/sanitize.ts';
 import { say } from '../../base/errors/say.ts';
+import type { Examination } from '../../cluster/backup/disputes/arbiter.ts';
 import type { DataComparison } from '../../cluster/membership/compare-data.ts';
-import {
-  describePossibleCopies,
-  findWrongMember,
-} from '../../cluster/membership/compare-members.ts';
+import { describePossibleCopies } from '../../cluster/membership/compare-members.ts';
 import { countOf } from '../output/amounts.ts';
 
 /** What `--json` prints. */
@@ -40,8 +39,16 @@ export interface CheckReport {
   /** Active etcd alarms, such as `corrupt`. */
   readonly alarms: readonly string[];
   /** Whether the members' data agrees, and the revision at which it was compared. */
-  readonly data: DataVerdict & { readonly revision: number | null };
+  readonly data: DataReport & { readonly revision: number | null };
 }
+
+type DataReport = DataVerdict & {
+  /** Present if the members were compared with the backup, and not only with each other. */
+  readonly isByBackup?: true;
+  readonly isBackupDisputed?: true;
+  /** The voters that could not be compared with the backup. */
+  readonly uncompared?: readonly string[];
+};
 
 interface VersionReport {
   readonly version: string;
@@ -55,13 +62,18 @@ interface VersionReport {
 interface CheckInputs {
   readonly alarms: readonly Alarm[];
   readonly comparison: DataComparison;
+  /** S38: it replaces the hashes of the comparison. */
+  readonly examined?:
+    | Pick<Examination, 'judgement' | 'measurements' | 'seat' | 'dispute'>
+    | undefined;
   /** The queried node's status. Null if it does not answer, so it may have a backup store. */
   readonly status: Pick<StatusReport, 'snapshots'> | null;
   /** Returns the newest patch release of a minor version that e2d can install. */
   readonly newestOf: (minor: string) => string | null;
 }
 
-export function checkReport({ alarms, comparison, status, newestOf }: CheckInputs): CheckReport {
+export function checkReport(inputs: CheckInputs): CheckReport {
+  const { alarms, comparison, examined, status, newestOf } = inputs;
   const members = comparison.members
     .map(({ name, version }) => ({ name, version }))
     .toSorted((a, b) => a.name.localeCompare(b.name));
@@ -71,7 +83,9 @@ export function checkReport({ alarms, comparison, status, newestOf }: CheckInput
     const mendedBy = findings.length === 0 ? null : nearestSafeVersion(version, newestOf);
     return { version, findings, mendedBy, avoidable: avoidableBugsOf(version) };
   });
-  const verdict = withBackup(compareDataHashes(comparison.members), status);
+  const verdict = examined
+    ? verdictOf(examined)
+    : withStatus(compareDataHashes(comparison.members), status);
   const isSound =
     members.every(({ version }) => version !== null) &&
     versions.every(({ findings }) => findings.length === 0) &&
@@ -88,25 +102,66 @@ export function checkReport({ alarms, comparison, status, newestOf }: CheckInput
   };
 }
 
-/** S38: the majority alone does not show that a member is wrong, if a backup can be asked. */
-function withBackup(verdict: DataVerdict, status: CheckInputs['status']): DataVerdict {
-  if (verdict.kind !== 'differing' || status?.snapshots === null) return verdict;
-  const { isDisputed, damagedMembers = [] } = status?.snapshots.health ?? {};
-  if (isDisputed) return withBackupAnswer(verdict, 'disputed');
-  const isConfirmed = verdict.names.every((name) => damagedMembers.includes(name));
+function verdictOf(examined: NonNullable<CheckInputs['examined']>): DataReport {
+  const { judgement, measurements, seat, dispute } = examined;
+  const namesOf = (isWanted: (id: string) => boolean) =>
+    seat.voters
+      .filter(({ id }) => isWanted(id))
+      .map(memberName)
+      .toSorted();
+  const uncompared = namesOf((id) => !idsOf(measurements).includes(id));
+  const known = { isByBackup: true, ...(uncompared.length > 0 && { uncompared }) } as const;
+  switch (judgement.kind) {
+    case 'intact':
+      return { kind: uncompared.length > 0 ? 'unknown' : 'same', ...known };
+    case 'damaged': {
+      const names = namesOf((id) => judgement.memberIds.includes(id));
+      return {
+        kind: 'differing',
+        names,
+        ...known,
+        ...(judgement.isProvisional && { backup: 'unknown' }),
+      };
+    }
+    default:
+      return { kind: 'disputed', ...known, ...(dispute && { isBackupDisputed: true }) };
+  }
+}
+
+/** S38: the majority alone does not show that a member is wrong, if there is a backup. */
+function withStatus(verdict: DataVerdict, status: CheckInputs['status']): DataReport {
+  if (status?.snapshots === null) return verdict;
+  const { isDisputed, isDamageProvisional, damagedMembers = [] } = status?.snapshots.health ?? {};
+  if (isDisputed) {
+    const kept = verdict.kind === 'differing' ? withBackupAnswer(verdict, 'disputed') : null;
+    return { ...(kept ?? { kind: 'disputed' }), isBackupDisputed: true };
+  }
+  if (verdict.kind !== 'differing') return verdict;
+  const isConfirmed =
+    !isDamageProvisional && verdict.names.every((name) => damagedMembers.includes(name));
   return withBackupAnswer(verdict, isConfirmed ? 'contradicts' : 'unknown');
 }
 
-/** Prints one line for each member, then the known problems of each running version. */
-export function renderCheck(report: CheckReport, now: Date): string {
+/** Prints one line for each member, the verdict with its `repair`, and each version's problems. */
+export function renderCheck(
+  report: CheckReport,
+  now: Date,
+  { repair = [] as readonly string[], isManaged = true } = {},
+): string {
+  const data = [describeData(report), ...describeUncompared(report.data)];
   const lines = [
     ...report.members.map((member) => describeMember(member, report)),
     ...report.alarms.map((kind) => alarmMeanings[kind] ?? `etcd's ${kind} alarm is active.`),
-    describeData(report),
-    ...report.versions.flatMap((one) => [...describeVersion(one), ...describeAvoidable(one)]),
+    ...(repair.length === 0 ? data : []),
+    ...report.versions.flatMap((one) => [
+      ...describeVersion(one, isManaged),
+      ...describeAvoidable(one),
+    ]),
     '',
     `The list of known issues is from ${withAge(report.knownOn, now)}. A newer e2d may know of more.`,
     `The list of releases is from ${withAge(report.checksumsOn, now)}. To get a newer release, name its full version.`,
+    // The other lines can fill a screen.
+    ...(repair.length === 0 ? [] : ['', ...data, ...repair]),
   ];
   return `${lines.map(sanitize).join('\n')}\n`;
 }
@@ -134,7 +189,10 @@ function describeMember(
   return `${name} runs etcd ${version}: ${countOf(count, 'known issue')}${fixedNote}.`;
 }
 
-function describeVersion({ version, findings, mendedBy }: VersionReport): readonly string[] {
+function describeVersion(
+  { version, findings, mendedBy }: VersionReport,
+  isManaged: boolean,
+): readonly string[] {
   if (findings.length === 0) return [];
   const items = findings.map(({ id, severity, sentence, mendedIn }) => {
     const advisory = id === null ? '' : `${id} (${severity}): `;
@@ -143,7 +201,7 @@ function describeVersion({ version, findings, mendedBy }: VersionReport): readon
   const advice =
     mendedBy === null
       ? 'This e2d knows of no version that fixes all of them.'
-      : say`To fix all of them, ${{ action: 'change-etcd', version: mendedBy }}.`;
+      : say`To fix all of them, ${isManaged ? { action: 'change-etcd', version: mendedBy } : `upgrade etcd to ${mendedBy}`}.`;
   return ['', `Known issues in etcd ${version}:`, ...items, advice];
 }
 
@@ -155,8 +213,38 @@ function describeAvoidable({ version, avoidable }: VersionReport): readonly stri
   return ['', `Issues in etcd ${version} that have a workaround:`, ...items];
 }
 
+function describeUncompared({ kind, uncompared }: DataReport): readonly string[] {
+  if (uncompared === undefined || kind === 'unknown') return [];
+  return [
+    `${joinWithAnd(uncompared)} could not be compared. If you can, fix that first, and run this check again.`,
+  ];
+}
+
+function describeBackupVerdict(data: DataReport, at: string): string {
+  switch (data.kind) {
+    case 'same':
+      return `All members have the same data as the backup ${at}.`;
+    case 'differing': {
+      const difference = `The data on ${joinWithAnd(data.names)} differs from the backup ${at}`;
+      return data.backup === undefined
+        ? `${difference}, and is damaged (rule S38).`
+        : `${difference}. Only one member agrees with the backup, so do not replace any yet (rule S38).`;
+    }
+    case 'disputed':
+      return data.isBackupDisputed
+        ? 'The backup is disputed (rule S38): e2d cannot tell which data is correct, so you must choose.'
+        : `etcd's data contradicts the backup ${at}, which has not stored it yet (rule S38). ` +
+            'Check that the backup runs, and run this check again before you replace a member.';
+    case 'unknown':
+      return `${joinWithAnd(data.uncompared ?? [])} could not be compared. The others match the backup ${at}.`;
+  }
+}
+
 function describeData({ data, members }: CheckReport): string {
   const at = `at revision ${data.revision}`;
+  if (data.isByBackup) return describeBackupVerdict(data, at);
+  if (data.isBackupDisputed)
+    return 'The backup is disputed (rule S38). For the steps that end this, run the check where it can read the backup store.';
   switch (data.kind) {
     case 'same':
       return members.length === 1
@@ -166,10 +254,9 @@ function describeData({ data, members }: CheckReport): string {
       const difference = `The data on ${joinWithAnd(data.names)} differs from the majority ${at}`;
       if (data.copies !== undefined)
         return `${difference}, ${describePossibleCopies(data.copies)}.`;
-      const replace = quotedCommand('node', 'replace', data.names[0] ?? '');
       return data.backup === undefined
-        ? `${difference}. Run ${replace} to replace that member.`
-        : `${difference}, but the majority may be copies of one damaged member (rule S38). ${findWrongMember}.`;
+        ? `${difference}.`
+        : `${difference}, but the majority may be copies of one damaged member (rule S38).`;
     }
     case 'disputed':
       return (

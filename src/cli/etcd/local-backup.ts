@@ -6,7 +6,7 @@ import type { Invocation } from '../command.ts';
 import { commandFlag } from '../own-flags.ts';
 import { inSession } from '../session.ts';
 import { saveIntoFile } from '../snapshot/save.ts';
-import { withOwnEtcd } from './own-cluster.ts';
+import { withOwnCluster } from './own-cluster.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   const output = String(commandFlag('dir', invocation));
@@ -20,8 +20,8 @@ export async function run(invocation: Invocation): Promise<number> {
       throw new E2dError(`${directory} ${why}.`, { code: 'E2D_OUTPUT_FILE', remedy, cause });
     });
     const wanted = { maxBackups };
-    return withOwnEtcd(invocation, session, (etcd) =>
-      saveIntoFile(etcd, directory, { invocation, session, wanted }),
+    return withOwnCluster(invocation, session, (cluster) =>
+      saveIntoFile(cluster, directory, { invocation, session, wanted }),
     );
   });
 }

@@ -350,6 +350,8 @@ export const snapshotCommands: readonly Command[] = [
       ...store,
       ...decryptionKeyFlags,
       ...etcdBinaries,
+      ...etcdEndpointsFlag,
+      ...ownEtcd,
       ...nodeSelectionFlags,
       json,
     },

@@ -1,6 +1,10 @@
 import { isListedAsEncrypted } from '../../../machines/backup/encryption.ts';
 import { externalLineages, hasLineage, snapshotsOf } from '../../../machines/backup/graph/graph.ts';
-import { openDispute, snapshotsOfCluster } from '../../../machines/backup/graph/open-dispute.ts';
+import {
+  type Dispute,
+  openDispute,
+  snapshotsOfCluster,
+} from '../../../machines/backup/graph/open-dispute.ts';
 import {
   acceptedLossKey,
   keysAtTime,
@@ -22,8 +26,11 @@ import { snapshotKeyError } from '../../base/errors/format-errors.ts';
 import { settleDispute } from '../../cluster/backup/disputes/verdict-store.ts';
 import { findEntry } from '../../cluster/backup/listing/find.ts';
 import { createSignedMarker, type Signer } from '../../cluster/backup/listing/signed-markers.ts';
+import { withLocalBackup } from '../backup/local-backup.ts';
 import type { Invocation } from '../command.ts';
+import { refreshStatus } from '../etcd/examine-members.ts';
 import { commandFlag, isOn, usageError } from '../own-flags.ts';
+import { requireAgreement } from './check-acceptance.ts';
 import { inStore, printWarnings } from './session.ts';
 
 const confirmations = ['accept', 'retire-key'];
@@ -33,12 +40,14 @@ interface ListedStore extends Signer, KeyListing {
   readonly objects: ObjectStore;
 }
 
+type Approve = (dispute: Dispute) => Promise<void>;
+
 export function isConfirmation({ flags }: Invocation): boolean {
   return flags.given.some(({ option }) => confirmations.includes(option));
 }
 
 /** S28: the decision goes to the backup store, so all nodes see it, also while etcd is down. */
-export function storeConfirmation(invocation: Invocation): Promise<number> {
+export async function storeConfirmation(invocation: Invocation): Promise<number> {
   const { flags, argument, command, terminal } = invocation;
   const given = flags.given.filter(({ option }) => [...confirmations, ...checks].includes(option));
   if (given.length > 1 || argument !== undefined)
@@ -47,14 +56,21 @@ export function storeConfirmation(invocation: Invocation): Promise<number> {
   // S20: the value is not repeated, because it may be the key itself.
   if (keyId !== undefined && !/^[0-9a-f]{16}$/.test(keyId))
     throw usageError('--retire-key takes the 16 hexadecimal digits that status shows.', invocation);
-  const writing: Invocation = { ...invocation, command: { ...command, needsCurrentStore: true } };
-  return inStore(writing, async ({ snapshots: { catalogue, keys }, signal }) => {
+  const writing: Invocation = {
+    ...(await withLocalBackup(invocation)),
+    command: { ...command, needsCurrentStore: true },
+  };
+  return inStore(writing, async (session) => {
+    const { snapshots, signal } = session;
+    const { catalogue, keys } = snapshots;
     const { entries, problems, retiredKeys = [] } = await catalogue.list({ signal });
     printWarnings(problems, invocation);
     const store = { objects: catalogue.store.objects, entries, retiredKeys, keys, signal };
+    const approve = (dispute: Dispute) => requireAgreement(dispute, session, writing);
     const sentence = await (keyId === undefined
-      ? accept(commandFlag('accept', invocation) as string, store)
+      ? accept(commandFlag('accept', invocation) as string, store, approve)
       : retireKey(keyId, store));
+    await refreshStatus({ session });
     terminal.out(
       `${isOn('json', invocation) ? JSON.stringify({ sentence }, null, 2) : sentence}\n`,
     );
@@ -63,8 +79,10 @@ export function storeConfirmation(invocation: Invocation): Promise<number> {
 }
 
 /** A lineage names a cluster that has lost its data, and a snapshot names a disputed history. */
-function accept(name: string, store: ListedStore): Promise<string> {
-  return hasLineage(store.entries, name) ? acceptLoss(name, store) : acceptHistory(name, store);
+function accept(name: string, store: ListedStore, approve: Approve): Promise<string> {
+  return hasLineage(store.entries, name)
+    ? acceptLoss(name, store)
+    : acceptHistory(name, store, approve);
 }
 
 /** S40: gives up the data that etcd lost before this lineage. A script can repeat it. */
@@ -93,13 +111,18 @@ async function acceptLoss(lineage: string, { objects, entries, ...signer }: List
   ].join('\n');
 }
 
-/** S38: ends a dispute in favor of etcd's current data. */
-async function acceptHistory(id: string, { objects, entries, ...signer }: ListedStore) {
+/**
+ * S38: ends a dispute in favor of etcd's current data. Replacing members can add a history to the
+ * dispute, so the start of any of its later histories names it.
+ */
+async function acceptHistory(id: string, store: ListedStore, approve: Approve) {
+  const { objects, entries, ...signer } = store;
   const entry = findEntry(entries, id);
   // S28: this command may count a marker that the nodes ignore, because it is not signed.
   const reopened = entries.map((one) => (one === entry ? { ...one, isSettled: false } : one));
   const dispute = entry.kind === 'e2d' ? openDispute(reopened, entry.record.lineage) : undefined;
-  if (dispute?.since.id !== entry.id) {
+  const { contradiction } = entry.kind === 'e2d' ? entry.record : {};
+  if (!contradiction?.isDisputed || dispute?.snapshotId !== contradiction.snapshotId) {
     const loss = entry.kind === 'e2d' && openLoss(entries, entry.record.lineage);
     throw new E2dError(`Snapshot ${entry.id} does not start a disputed history.`, {
       code: 'E2D_SNAPSHOT_UNKNOWN',
@@ -111,10 +134,11 @@ async function acceptHistory(id: string, { objects, entries, ...signer }: Listed
     });
   }
   requireKeyOf(snapshotsOfCluster(entries, dispute.since.record.lineage).slice(0, 1), signer);
+  await approve(dispute);
   await settleDispute(objects, dispute, signer);
   const earlier = pointArgument(endOfHistory(dispute.snapshotId));
   return (
-    `Accepted the history that starts with ${entry.id}. Status shows this within a minute.\n` +
+    `Accepted the latest history, which ends the dispute. Every node shows this within a minute.\n` +
     `The earlier one can be restored as ${earlier} until it expires.`
   );
 }

@@ -36,7 +36,7 @@ import { byteProgress } from '../output/byte-progress.ts';
 import { commandFlag, helpOf, isOn } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { isStoreOfNode } from './choose-store.ts';
-import { intactMember } from './intact-member.ts';
+import { intactMember, withSecondMember } from './intact-member.ts';
 import { printWarnings, withStore } from './session.ts';
 
 const notEncrypted =
@@ -59,8 +59,9 @@ export async function run(invocation: Invocation): Promise<number> {
         return saveIntoStore(cluster, report, context);
       const warn = (message: string) => printWarnings([message], invocation);
       const own = await intactMember(cluster, report, { signal: session.signal, warn });
-      if (wanted.output !== undefined) return saveIntoFile(own, wanted.output, context);
-      return saveIntoStore({ own, endpoints: cluster.endpoints }, report, context);
+      const members = { own, endpoints: cluster.endpoints };
+      if (wanted.output !== undefined) return saveIntoFile(members, wanted.output, context);
+      return saveIntoStore(members, report, context);
     });
   });
 }
@@ -247,7 +248,7 @@ async function makeStoreDirectory(url: string): Promise<void> {
 
 /** Saves a snapshot to a file, or under a generated name in a directory, and reports the result. */
 export async function saveIntoFile(
-  etcd: EtcdEndpoint,
+  members: Pick<EtcdCluster, 'own' | 'endpoints'>,
   output: string,
   {
     invocation,
@@ -268,17 +269,24 @@ export async function saveIntoFile(
   const compression = path.endsWith('.gz') ? 'gzip' : 'none';
   // The size of a compressed file cannot be known in advance.
   if (compression === 'none') {
-    await requireSpaceForFile(path, (await etcd.status({ signal })).dbSizeBytes);
+    await requireSpaceForFile(path, (await members.own.status({ signal })).dbSizeBytes);
   }
   const progress = byteProgress(terminal);
   const startedMs = systemClock.nowMs();
-  const saved = await saveToFile({
-    source: snapshotSourceOf(etcd),
-    path,
-    compression,
-    signal,
-    onProgress: (update) => progress.show(toTaskProgress(update)),
-  }).finally(() => progress.end());
+  const warn = (message: string) => {
+    progress.end();
+    printWarnings([message], invocation);
+  };
+  const saved = await withSecondMember(members, { signal, warn }, (member, inspection) =>
+    saveToFile({
+      source: snapshotSourceOf(member),
+      path,
+      compression,
+      signal,
+      inspection,
+      onProgress: (update) => progress.show(toTaskProgress(update)),
+    }),
+  ).finally(() => progress.end());
   const tookMs = systemClock.nowMs() - startedMs;
   const removed =
     isDirectory && maxBackups !== undefined

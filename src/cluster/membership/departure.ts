@@ -7,6 +7,7 @@ import {
   checkDeparture,
   checkDispute,
   checkLeaderData,
+  checkProvisionalDamage,
 } from '../../../machines/preflight/membership.ts';
 import {
   healthyVoters,
@@ -122,8 +123,9 @@ export async function checkDeparturePlan(
 ): Promise<CheckedDeparture> {
   const { member, seen, leaving } = plan;
   const isPaused = (report?.pause ?? null) !== null;
-  const { damagedMembers, isDisputed } = report?.snapshots?.health ?? {};
-  const replacement = { member, seen, isPaused, isDespiteMajority, damagedMembers };
+  const { damagedMembers, isDamageProvisional, isDisputed } = report?.snapshots?.health ?? {};
+  const certain = isDamageProvisional ? [] : damagedMembers;
+  const replacement = { member, seen, isPaused, isDespiteMajority, damagedMembers: certain };
   const mustDisarm =
     leaving.mayReturn &&
     (await mustDisarmForReplace(replacement, { own: etcd, endpoints, onHashing }, bounds));
@@ -134,6 +136,7 @@ export async function checkDeparturePlan(
       ...checkDeparture(member, seen),
       ...(isDespiteMajority ? [] : checkLeaderData(member, seen, damagedMembers)),
       ...checkDispute(isDisputed, leaving.mayReturn),
+      ...checkProvisionalDamage(isDamageProvisional),
       ...(await checkJoin(plan, { report, endpoints, bounds })),
     ],
     disarmsThrough: mustDisarm ? other : null,

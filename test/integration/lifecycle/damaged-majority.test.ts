@@ -1,6 +1,9 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import { damageValue } from '../../support/damage-value.ts';
+import { followSteps, stepsAfter } from '../../support/follow-check.ts';
 import { putKey } from '../../support/keyspace.ts';
 import { fileTestStore } from '../../support/shelf.ts';
 import type { TestNode } from '../../support/test-node.ts';
@@ -52,10 +55,25 @@ test('S38: a member that both the majority and the backup contradict is replaced
   );
   await cluster.isHealthy();
   expect(await balances()).toEqual([correct, correct, correct]);
+
+  // Nothing has noticed this damage yet.
+  await damageValue(crashed.dataDir, correct, wrong);
+  const file = join(cluster.directory, 'copy.db');
+  const saved = await crashed.run('snapshot', 'save', '--output', file);
+  expect(saved).toMatchObject({ code: 0, stderr: expect.stringContaining('S38') });
+  expect((await readFile(file)).includes(wrong)).toBe(false);
+  const check = await crashed.run('etcd', 'check');
+  expect(check.stdout).toContain(`The data on ${crashed.name} differs from the backup`);
+  expect(check.stdout).toMatch(/^balance +value/m);
+  expect(check.stdout + check.stderr).not.toContain('euros');
+  expect((await crashed.report()).snapshots?.health?.damagedMembers).toEqual([crashed.name]);
+  await followSteps(stepsAfter('To repair it', check.stdout));
+  await cluster.isHealthy();
+  expect(await balances()).toEqual([correct, correct, correct]);
 });
 
 test('S38: two members with the same damage do not replace the intact one', async () => {
-  const { cluster, crashed: intact, until, balances } = await crashedFollower();
+  const { cluster, crashed: intact, balances } = await crashedFollower();
   const damaged = cluster.nodes.filter((node) => node !== intact);
   // Nothing tells these from a damaged leader and a copy that has restarted.
   for (const { dataDir } of damaged) await damageValue(dataDir, correct, wrong);
@@ -63,17 +81,23 @@ test('S38: two members with the same damage do not replace the intact one', asyn
   await intact.hasLogged(/majority may be copies of one damaged member/, 90_000);
   await staysTrue(async () => expect(await intact.movedAside()).toEqual([]), { forMs: 3_000 });
 
-  // These are the steps of the runbook.
-  const succeeds = async (...args: string[]) => {
-    await cluster.isHealthy();
-    const { code, stdout, stderr } = await intact.run(...args);
-    expect(code, stdout + stderr).toBe(0);
-  };
-  await succeeds('switchover', '--to', intact.name ?? '');
-  for (const node of damaged) {
-    await succeeds('node', 'replace', node.name ?? '', '--despite-majority', '--yes');
-    await until(`${node.name} has left`, async () => (await node.movedAside()).length === 1);
-  }
+  await cluster.isHealthy();
+  const { code, stdout, stderr } = await intact.run('etcd', 'check', '--values');
+  expect(code, stdout + stderr).toBe(1);
+  expect(stdout).toMatch(/^balance +value [AB], revision \d+ +value [AB]/m);
+  for (const value of [correct, wrong]) expect(stdout).toContain(value);
+  expect((await intact.report()).snapshots?.health?.isDisputed).toBe(true);
+
+  const steps = stepsAfter(`If the data of ${intact.name} is correct`, stdout);
+  await expect(followSteps(steps.slice(-1))).rejects.toThrow(`${intact.name} differs from it`);
+  const [earlier = ''] = /\S+@latest/.exec((await intact.report()).warnings.join()) ?? [];
+  const write = await intact.run('snapshot', 'restore-keys', 'balance', '--at', earlier, '--yes');
+  expect(write).toMatchObject({ code: 1, stderr: expect.stringContaining('another version') });
+
+  await followSteps(steps);
+  const { snapshots, warnings } = await intact.report();
+  expect(snapshots?.health?.isDisputed).toBeUndefined();
+  expect(warnings.join()).not.toMatch(/S38|rolled back/);
   await cluster.isHealthy();
   expect(await balances()).toEqual([correct, correct, correct]);
   expect(await intact.movedAside()).toEqual([]);

@@ -5,10 +5,11 @@ import type {
   StoredEvent,
   StoredRevision,
 } from '../../../../machines/backup/change-log-segments.ts';
+import { pageHeaderBytes } from '../../../adapters/etcd/data-dir/bolt-layout.ts';
 import { readLeaf, type ScannedPage } from '../../../adapters/etcd/data-dir/bolt-scan.ts';
 import { BoltStream } from '../../../adapters/etcd/data-dir/bolt-stream.ts';
 import { InvalidDatabase } from '../../../adapters/etcd/data-dir/bolt-tree.ts';
-import { RecordReader } from '../../../adapters/etcd/data-dir/database-records.ts';
+import { isRecord, RecordReader } from '../../../adapters/etcd/data-dir/database-records.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import { contentOffset, eventWords, nameOffset, pushHash } from '../digests/hashed-event.ts';
 import { hashedEventsOf } from '../digests/scan-database.ts';
@@ -204,14 +205,20 @@ async function visitEvents(
 ): Promise<void> {
   if (isDone()) return;
   const record = new RecordReader();
-  const stream = new BoltStream((page: ScannedPage) => {
+  const visitPage = (page: ScannedPage, isInline = false) => {
     try {
-      readLeaf(page, 0, (entry) => visit(record.read(entry).toEvent()));
+      readLeaf(page, 0, (entry) => {
+        if (isRecord(entry)) return visit(record.read(entry).toEvent());
+        // A small bucket has its page in its value.
+        const [start, end] = [entry.valueStart + pageHeaderBytes, entry.valueEnd];
+        if (!isInline && start < end) visitPage({ ...page, start, end }, true);
+      });
     } catch (error) {
-      // It is a branch, a free page, or a leaf of another bucket.
+      // It is a branch, a free page, or another value.
       if (!(error instanceof InvalidDatabase)) throw error;
     }
-  });
+  };
+  const stream = new BoltStream(visitPage);
   for await (const chunk of source.database()) {
     stream.push(chunk);
     if (isDone()) return;

@@ -19,6 +19,13 @@ export interface SaveToFileOptions {
   readonly compression: 'gzip' | 'none';
   readonly signal: AbortSignal;
   readonly onProgress?: OnProgress;
+  /** Sees the database. The file appears only if `finish` resolves. */
+  readonly inspection?: Inspection | undefined;
+}
+
+export interface Inspection {
+  add(chunk: Uint8Array): Promise<void>;
+  finish(): Promise<void>;
 }
 
 export interface SavedFile {
@@ -48,6 +55,7 @@ export async function saveToFile(options: SaveToFileOptions): Promise<SavedFile>
       const { checksum, ...written } = await write(file, options, { ...bounds, cancel });
       await file.flush();
       await verifyReadBack(file, { ...written, checksum }, options);
+      await options.inspection?.finish();
       options.signal.throwIfAborted();
       await file.publish();
       const { revision, version: etcdVersion } = status;
@@ -70,11 +78,11 @@ interface Written extends Pick<SavedFile, 'sizeBytes' | 'sha256'> {
 
 async function write(
   file: PrivateFile,
-  { source, path, compression, onProgress }: SaveToFileOptions,
+  { source, path, compression, onProgress, inspection }: SaveToFileOptions,
   bounds: Pick<StallGuardOptions, 'signal' | 'cancel'>,
 ): Promise<Written> {
   const { totalBytes, chunks } = await openGuardedStream(source, { place: path, ...bounds });
-  const content = withProgress(chunks, (doneBytes) =>
+  const content = withProgress(inspected(chunks, inspection), (doneBytes) =>
     onProgress?.({ phase: 'streaming', doneBytes, totalBytes }),
   );
   const checksum = new Checksum();
@@ -98,6 +106,13 @@ async function write(
     throw corruptError(`received ${contentBytes} bytes instead of ${totalBytes}`);
   }
   return { sizeBytes: contentBytes, sha256: contentSha256, checksum };
+}
+
+async function* inspected(chunks: AsyncIterable<Uint8Array>, inspection: Inspection | undefined) {
+  for await (const chunk of chunks) {
+    await inspection?.add(chunk);
+    yield chunk;
+  }
 }
 
 async function verifyReadBack(

@@ -5,6 +5,7 @@ import type { BackupHealthReport } from '../../../../machines/status-report.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 import { stableLeader, TestCluster } from '../../../support/cluster.ts';
 import { damageValue } from '../../../support/damage-value.ts';
+import { followSteps, stepsAfter } from '../../../support/follow-check.ts';
 import { clientPairs, putKey } from '../../../support/keyspace.ts';
 import { fileTestStore } from '../../../support/shelf.ts';
 import { presumeLost } from '../../../support/snapshot-library.ts';
@@ -184,6 +185,18 @@ test('S28, S38: damage on a single node starts a dispute, which an operator ends
     await node.hasLogged(/Cannot restore .*the backup is disputed/, 30_000, logged);
     return warnings.join();
   };
+
+  // The check finds the damage first, and its steps keep the later writes.
+  await damageValue(node.dataDir, correct, wrong);
+  const { stdout, stderr } = await node.run('etcd', 'check');
+  expect(stdout, stderr).toMatch(
+    /^KEY +\S+, later backup +earlier backup\nbalance +value A.* value B/m,
+  );
+  await write('after the check');
+  await followSteps(stepsAfter('If the earlier backup is correct', stdout));
+  expect((await node.report()).warnings.join()).not.toMatch(/S38|rolled back/);
+  expect(await keysOn(node)).toEqual(written);
+  await write('after the repair');
 
   const before = { ...written };
   const [earlier = ''] = /\S+@latest/.exec(await loseDiskInDispute()) ?? [];

@@ -7,11 +7,12 @@ import { BackupProcess } from '../../../support/backup-process.ts';
 import { callE2d, callE2dJson } from '../../../support/call-e2d.ts';
 import { TestCluster } from '../../../support/cluster.ts';
 import { damageValue } from '../../../support/damage-value.ts';
+import { followSteps, stepsAfter } from '../../../support/follow-check.ts';
 import { putKey } from '../../../support/keyspace.ts';
 import { startPlainEtcd } from '../../../support/plain-etcd.ts';
 import { fileTestStore } from '../../../support/shelf.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
-import type { TestNode } from '../../../support/test-node.ts';
+import { runE2d, type TestNode } from '../../../support/test-node.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 
 const binDir = process.env['E2D_ETCD_BIN_DIR'] ?? '';
@@ -93,6 +94,19 @@ test('S38: e2d backup asks the members that its damaged endpoint lists, once it 
     expect((await backup.report()).verdicts?.backup?.state).not.toBe('up-to-date');
   }
   expect(await late.backup.hasStored(last)).toBe(lineage);
+
+  const check = () => runE2d('etcd', 'check', '--state-dir', late.backup.stateDir);
+  const { stdout, stderr } = await check();
+  expect(stdout, stderr).toMatch(/^\/1000 +value A.* value B/m);
+  await followSteps(stepsAfter('To repair it', stdout), async (comment) => {
+    if (comment.startsWith('# Stop')) {
+      await damaged.killBoth();
+      return rm(damaged.dataDir, { recursive: true });
+    }
+    await startPlainEtcd(cluster, damaged, binDir, { flags: ['--initial-cluster-state=existing'] });
+    return cluster.isHealthy();
+  });
+  expect((await check()).stdout).toContain('All members have the same data');
 });
 
 test('S38: e2d backup notices damage after a restart with another endpoint', async () => {
@@ -113,6 +127,13 @@ test('S38: e2d backup notices damage after a restart with another endpoint', asy
   onTestFinished(() => restarted.destroy());
   await restarted.hasStored(revision, { notIn: lineage });
   expect(await latest(), restarted.log).toContain('the backup is disputed');
+
+  const { stdout } = await runE2d('etcd', 'check', '--state-dir', restarted.stateDir);
+  await followSteps(stepsAfter('If the earlier backup is correct', stdout));
+  expect((await restarted.report()).snapshots?.health?.isDisputed).toBeUndefined();
+  await restarted.hasStored(await put(node, 'later'));
+  expect((await node.gateway.list('/1000'))[0]?.value).toBe('<<1000>>');
+  expect(await latest()).toContain('later');
 });
 
 /** Copies the data and e2d's marker files, as a snapshot of a virtual machine does. */

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { isUndecided } from '../../../../machines/membership/compare-data-hashes.ts';
 import { knownOn } from '../../../../machines/versions/hazards.ts';
 import { checksumsOn } from '../../../../src/adapters/etcd/binaries/release-checksums.ts';
 import { checkReport, renderCheck } from '../../../../src/cli/etcd/check-report.ts';
@@ -89,7 +90,7 @@ test.each([
       ['3.5.33', 7],
     ],
     ['corrupt'],
-    /data on n2 differs from the majority at revision 812\. Run "e2d node replace n2"/,
+    /data on n2 differs from the majority at revision 812\.$/m,
   ],
   [
     'no majority',
@@ -112,12 +113,22 @@ test.each([
   ['is unknown', null, 'unknown'],
   ['names no member', saying({}), 'unknown'],
   ['names the majority', saying({ damagedMembers: ['n1', 'n3'] }), 'unknown'],
-  ['is disputed', saying({ damagedMembers: ['n2'], isDisputed: true }), 'disputed'],
+  ['is not certain', saying({ damagedMembers: ['n2'], isDamageProvisional: true }), 'unknown'],
   ['names that member', saying({ damagedMembers: ['n2'] }), undefined],
 ])('S38: the advice for an outvoted member, if the backup %s', (_, status, answer) => {
   const members = [7, 8, 7].map((hash) => ['3.5.33', hash] as const);
   const { report, text } = runCheck(members, { status });
   expect(report.data).toEqual({ kind: 'differing', names: ['n2'], backup: answer, revision: 812 });
-  expect(text.includes('e2d node replace n2')).toBe(answer === undefined);
+  expect(isUndecided(report.data)).toBe(answer !== undefined);
   expect(text.includes('may be copies of one damaged member')).toBe(answer !== undefined);
+});
+
+test.each([
+  [[7, 8, 7], { kind: 'differing', names: ['n2'], backup: 'disputed' }],
+  [[7, 7, 7], { kind: 'disputed' }],
+])('S38: a dispute fails the check, also with the hashes %j', (hashes, data) => {
+  const members = hashes.map((hash) => ['3.5.33', hash] as const);
+  const { report, text } = runCheck(members, { status: saying({ isDisputed: true }) });
+  expect(report).toMatchObject({ isSound: false, data });
+  expect(text).toContain('The backup is disputed');
 });

@@ -38,6 +38,26 @@ test('S38: --accept settles a dispute only with the snapshot that starts it', as
   expect(isSettled()).toBe(true);
 });
 
+test('S38: --accept takes the start of any later history of the dispute', async () => {
+  const before = taken(0, 'oak', 10);
+  const contradiction = {
+    snapshotId: before.id,
+    hasMajority: true,
+    isRevert: false,
+    isDisputed: true,
+  };
+  const first = { ...taken(60, 'oak', 20), ordinal: 1, contradiction };
+  const second = { ...taken(120, 'oak', 30), ordinal: 2, contradiction };
+  const store = await storeOf([before, {}], [first, {}], [second, {}]);
+  onTestFinished(() => rm(store, { recursive: true }));
+  const flags = ['--snapshot-backup-url', `file://${store}`, '--accept', first.id];
+  expect(await callE2d('snapshot', 'verify', ...flags)).toMatchObject({
+    exit: 0,
+    err: expect.stringContaining('The members were not compared'),
+  });
+  expect(existsSync(join(store, settledDisputeKey(before.id)))).toBe(true);
+});
+
 test('S34: only a key that the newest snapshot does not need can be retired', async () => {
   const keyWith = async (fill: number) => {
     const file = join(temporaryDirectory('key'), 'backup.key');

@@ -9,6 +9,7 @@ import {
   checkDispute,
   checkKept,
   checkLeaderData,
+  checkProvisionalDamage,
   checkResize,
   checkShrinkData,
 } from '../../../../machines/preflight/membership.ts';
@@ -139,6 +140,8 @@ describe('S27: preflight checks', () => {
     expect(safeToStopOneOf({ ...health, isDisputed: true }).safe).toBe(false);
     expect(severities(checkDispute(true))).toBe('warning');
     expect(checkDispute()).toEqual([]);
+    expect(severities(checkProvisionalDamage(true))).toBe('warning');
+    expect(checkProvisionalDamage()).toEqual([]);
   });
 
   test('S38: no shrink keeps a damaged member', () => {

@@ -49,6 +49,16 @@ test('lists missing keys and other values, and only counts the keys that were re
   expect([Object.keys(limited.keys).length, limited.count]).toEqual([1, 2]);
 });
 
+test('names the keys of a database so small that they are in its root page', async () => {
+  const small = (value: string) => ({
+    revision: 2,
+    async *database() {
+      yield database({ 3: root([record(put(2, 'a', value))]) });
+    },
+  });
+  expect((await compare([small('v'), small('w')])).keys).toEqual({ a: ['v@2', 'w@2'] });
+});
+
 test('a skipped deletion is a difference, and an empty value is not a missing one', async () => {
   const intact = member(4, [put(2, 'a'), put(3, 'b', ''), deletion(4, 'a')]);
   const { keys } = await compare([intact, member(2, [put(2, 'a')])]);
