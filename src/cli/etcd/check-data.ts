@@ -120,6 +120,7 @@ function choicesOf(
   situation: Situation,
   { dispute, keys }: { readonly dispute: Dispute | undefined; readonly keys: KeyListing | null },
 ): readonly Choice[] {
+  if (situation.sides.length + situation.malformed.length === 0) return [];
   // S38: no member may leave before the backup has both histories.
   if (backup?.examined.judgement.kind === 'contradicted') return [];
   if (dispute !== undefined) {

@@ -136,7 +136,12 @@ function withStatus(verdict: DataVerdict, status: CheckInputs['status']): DataRe
     const kept = verdict.kind === 'differing' ? withBackupAnswer(verdict, 'disputed') : null;
     return { ...(kept ?? { kind: 'disputed' }), isBackupDisputed: true };
   }
-  if (verdict.kind !== 'differing') return verdict;
+  if (verdict.kind !== 'differing') {
+    // etcd may hash a value in memory that is damaged in its file.
+    const doubt = isDamageProvisional && ({ backup: 'unknown' } as const);
+    const named = { kind: 'differing', names: damagedMembers, isByBackup: true, ...doubt } as const;
+    return damagedMembers.length > 0 ? named : verdict;
+  }
   const isConfirmed =
     !isDamageProvisional && verdict.names.every((name) => damagedMembers.includes(name));
   return withBackupAnswer(verdict, isConfirmed ? 'contradicts' : 'unknown');

@@ -12,6 +12,8 @@ import { type Examined, examineMembers, statusOf } from '../etcd/examine-members
 import { hasFlag } from '../etcd/own-cluster.ts';
 import { printWarnings, type StoreSession } from './session.ts';
 
+const addressFlags = ['etcd-endpoints', 'host', 'client-addr'];
+
 /**
  * S38: throws `E2D_MEMBERS_DIFFER` unless the members that answer have the history to accept. S28:
  * if none does, the operator can still choose, because a restore may be waiting for that.
@@ -38,6 +40,8 @@ export async function requireAgreement(
     .then(() => throughQuorum(invocation, session, examine))
     .catch((error: unknown) => {
       signal.throwIfAborted();
+      const isBadFlag = error instanceof E2dError && error.exit === 2;
+      if (isBadFlag && hasFlag(given.flags, ...addressFlags)) throw error;
       printWarnings([`The members were not compared with that history: ${textOf(error)}`], given);
     });
   if (examined === undefined) return;
@@ -71,7 +75,7 @@ function namesOf(members: readonly Member[]): string {
 
 /** S22: without a node on this machine, an etcd at the default address may be any cluster's. */
 async function requireKnownEtcd({ values, environment }: StoreSession, { flags }: Invocation) {
-  if (hasFlag(flags, 'etcd-endpoints', 'host', 'client-addr')) return;
+  if (hasFlag(flags, ...addressFlags)) return;
   if ((await askLocalStatus(resolvePaths(values, environment).stateDir)) === null)
     throw new Error('no e2d runs on this machine, and --etcd-endpoints is not set.');
 }

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { createEtcdEndpoint } from '../../../src/adapters/etcd/client/create-endpoint.ts';
 import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import { damageValue } from '../../support/damage-value.ts';
 import { followSteps, stepsAfter } from '../../support/follow-check.ts';
@@ -94,6 +95,12 @@ test('S38: two members with the same damage do not replace the intact one', asyn
   const write = await intact.run('snapshot', 'restore-keys', 'balance', '--at', earlier, '--yes');
   expect(write).toMatchObject({ code: 1, stderr: expect.stringContaining('another version') });
 
+  // The steps stay valid if etcd notices the difference too, and blames the intact member.
+  const etcd = createEtcdEndpoint(`http://${intact.endpoint}`, {});
+  onTestFinished(() => etcd.close());
+  await etcd.raise({ memberId: (await etcd.status()).memberId, kind: 'corrupt' });
+  const again = await intact.run('etcd', 'check');
+  expect(stepsAfter(`If the data of ${intact.name} is correct`, again.stdout)).toEqual(steps);
   await followSteps(steps);
   const { snapshots, warnings } = await intact.report();
   expect(snapshots?.health?.isDisputed).toBeUndefined();

@@ -132,3 +132,9 @@ test.each([
   expect(report).toMatchObject({ isSound: false, data });
   expect(text).toContain('The backup is disputed');
 });
+
+test('S38: damage that status names fails the check, although the hashes agree', () => {
+  const members = [7, 7, 7].map((hash) => ['3.5.33', hash] as const);
+  const { report } = runCheck(members, { status: saying({ damagedMembers: ['n2'] }) });
+  expect(report).toMatchObject({ isSound: false, data: { kind: 'differing', names: ['n2'] } });
+});
