@@ -159,7 +159,7 @@ function heldBy(sources: readonly KeySource[], versions: readonly number[]): rea
   const revisions = sources.map((_, index) => versions[2 * index] ?? 0);
   if (sources.some(({ revision }, index) => (revisions[index] ?? 0) > revision)) return [];
   return sources.map((source, index) => {
-    if (source.changes && Math.max(...revisions) > source.revision) return 'later';
+    if (source.changes && revisions.some((one) => one > source.revision)) return 'later';
     const mark = versions[2 * index + 1] ?? 0;
     return mark === 0 ? null : { mark, revision: revisions[index] ?? 0 };
   });
