@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { createReadStream } from 'node:fs';
 import { appendFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { StoredRevisions } from '../../../machines/backup/highest-revision.ts';
@@ -19,8 +18,8 @@ import {
 } from '../../adapters/etcd/data-dir/database-alarms.ts';
 import { readDatabaseEnd } from '../../adapters/etcd/data-dir/database-end.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
-import { noteSpentBuffer } from '../../base/files/spent-buffers.ts';
-import { syncDirectory } from '../../base/files/sync-directory.ts';
+import { readReusingBuffers } from '../../base/files/read-reusing-buffers.ts';
+import { syncDirectory, syncFile } from '../../base/files/sync-directory.ts';
 import { nameOfPlan } from '../../cluster/backup/change-log/point-names.ts';
 import { countKeys } from '../../cluster/backup/digests/scan-database.ts';
 import { readStoredRevisions } from '../../cluster/backup/listing/latest-logs.ts';
@@ -79,7 +78,16 @@ export async function buildExport(plan: RestorePlan, request: BuildRequest): Pro
   const workDir = await makeExportDirectory(request.to).catch(throwUnwritable);
   try {
     const file = join(workDir, 'content');
-    const built = await build(plan, { ...request, to: file, workDir });
+    const syncs: Promise<void>[] = [];
+    // The disk can write the file while the cores verify it. A failed write is reported only once,
+    // so the result of every sync counts.
+    const onVerify = () => {
+      const syncing = syncFile(file);
+      syncing.catch(() => undefined);
+      syncs.push(syncing);
+    };
+    const built = await build(plan, { ...request, to: file, workDir, onVerify });
+    await Promise.all([...syncs, syncFile(file)]).catch(throwUnwritable);
     await rename(file, request.to).catch(throwUnwritable);
     await syncDirectory(dirname(request.to)).catch(throwUnwritable);
     return built;
@@ -101,8 +109,7 @@ async function build(plan: RestorePlan, context: BuildContext): Promise<BuiltFil
   const fetched = await fetchPlan(plan, {
     ...context,
     asExport: { bumpTo: bump?.revision, clearsMembers: context.clearsMembers },
-    // A rebuilt file is synced when it is sealed.
-    isScratch: isRebuilt,
+    isScratch: true,
     skipsVerification: isOn('skip-verification', invocation),
     binaries: () => etcdFor(entry, context),
     onSnapshot: async () => {
@@ -174,14 +181,13 @@ async function etcdFor(entry: SnapshotEntry, context: BuildContext): Promise<Etc
 /** Appends the SHA-256 that etcd's own snapshots end with. Some restore tools require it. */
 async function seal(path: string, hasTrailer: boolean, signal: AbortSignal) {
   const hash = createHash('sha256');
-  for await (const chunk of createReadStream(path, { highWaterMark: 2 ** 20 })) {
+  for await (const chunk of readReusingBuffers(path)) {
     signal.throwIfAborted();
     hash.update(chunk);
-    noteSpentBuffer(chunk.length);
   }
   if (!hasTrailer) {
     const trailer = hash.copy().digest();
-    await appendFile(path, trailer, { flush: true });
+    await appendFile(path, trailer);
     hash.update(trailer);
   }
   const { size } = await stat(path);

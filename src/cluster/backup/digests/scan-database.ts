@@ -1,8 +1,9 @@
-import { open, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { availableParallelism, tmpdir } from 'node:os';
 import { setImmediate } from 'node:timers/promises';
 import { BoltStream } from '../../../adapters/etcd/data-dir/bolt-stream.ts';
 import { InvalidDatabase } from '../../../adapters/etcd/data-dir/bolt-tree.ts';
+import { readReusingBuffers } from '../../../base/files/read-reusing-buffers.ts';
 import { HashThread } from './hash-thread.ts';
 import { eventWords, type pushHashedEvent } from './hashed-event.ts';
 import { KeyDigests } from './key-digests.ts';
@@ -11,7 +12,6 @@ import { SpilledWords } from './spilled-words.ts';
 import type { Words } from './words.ts';
 
 const chunkBytes = 256 * 1024;
-const readAheadBytes = 2 ** 20;
 const bytesBetweenPauses = 512 * 1024;
 /** A smaller file is scanned before a second thread would pay for its start. */
 const minThreadedBytes = 32 * 2 ** 20;
@@ -73,23 +73,11 @@ export async function countKeys(path: string, signal: AbortSignal): Promise<numb
 }
 
 async function scanFile(path: string, scan: DatabaseScan): Promise<KeyDigests> {
-  const file = await open(path, 'r');
   try {
-    const read = (into: Buffer) => file.read(into, 0, into.length);
-    let spare: Buffer = Buffer.allocUnsafe(readAheadBytes);
-    let next = await read(Buffer.allocUnsafe(readAheadBytes));
-    while (next.bytesRead > 0) {
-      const { buffer, bytesRead } = next;
-      const reading = read(spare);
-      // It is awaited below, unless the scan fails first.
-      reading.catch(() => undefined);
-      await scan.add(buffer.subarray(0, bytesRead));
-      [next, spare] = [await reading, buffer];
-    }
+    for await (const chunk of readReusingBuffers(path)) await scan.add(chunk);
     return await scan.finish();
   } finally {
     await scan.discard();
-    await file.close();
   }
 }
 
