@@ -11,6 +11,7 @@ import { EtcdGateway } from '../test/support/etcd-gateway.ts';
 import { type HealthyView, healthyView } from '../test/support/healthy-view.ts';
 import { LoopbackBlock } from '../test/support/loopback.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
+import { secondsOf } from './compare.ts';
 import { findNodeWithRole } from './roles.ts';
 
 const run = promisify(execFile);
@@ -212,15 +213,20 @@ export async function saveByScript({ nodes }: PlainCluster, file: string): Promi
   await etcdctl(`${nodes[0]?.host}:2379`, 'snapshot', 'save', file);
 }
 
-/** Does a rolling restart with the etcd in `binDir`, leader last, as an operator would. */
-export async function restartByScript(cluster: PlainCluster, binDir?: string): Promise<void> {
+/**
+ * Does a rolling restart with the etcd in `binDir`, leader last, as an operator would. Returns the
+ * longest stop and start.
+ */
+export async function restartByScript(cluster: PlainCluster, binDir?: string) {
+  let [stopSeconds, startSeconds] = [0, 0];
   const leader = await findNodeWithRole(cluster.nodes, 'leader');
   for (const node of [...cluster.nodes.filter((one) => one !== leader), leader]) {
     if (node === leader) await transferLeadershipByScript(cluster);
-    await node.stop();
+    stopSeconds = Math.max(stopSeconds, await secondsOf(() => node.stop()));
     node.start({ state: 'existing', initialCluster: cluster.initialCluster }, [], binDir);
-    await cluster.isHealthy();
+    startSeconds = Math.max(startSeconds, await secondsOf(() => cluster.isHealthy()));
   }
+  return { stopSeconds, startSeconds };
 }
 
 async function joinByScript(

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { largest } from '../../machines/plain-data.ts';
 import { comparisonsPrefix } from '../../src/adapters/etcd/e2d-keys/keys.ts';
 import { jsonOrNull } from '../../src/base/errors/json-or-null.ts';
 import { TestCluster } from '../../test/support/cluster.ts';
@@ -36,7 +37,17 @@ export async function managedEtcd(seed: string): Promise<Side> {
     },
     snapshot: () => command('snapshot', 'save', ...clientFlags(side.client)),
     testRestore: () => command('snapshot', 'verify', '--restore'),
-    restart: () => command('restart', '--all', '--wait', ...clientFlags(side.client)),
+    async restart() {
+      const lengths = nodes.map(({ log }) => log.length);
+      await command('restart', '--all', '--wait', ...clientFlags(side.client));
+      const longestIn = (state: RegExp) =>
+        largest(nodes.map(({ log }, at) => secondsIn(state, log.slice(lengths[at]))));
+      return {
+        stopSeconds: longestIn(/etcd\.restarting\.ending/),
+        launchSeconds: longestIn(/etcd\.launching/),
+        startSeconds: longestIn(/etcd\.up\.starting/),
+      };
+    },
     async loseDisks(lost: readonly TestNode[]) {
       // Machines that have not recorded their lineage would ask an operator what to restore.
       for (const node of lost)
@@ -47,7 +58,8 @@ export async function managedEtcd(seed: string): Promise<Side> {
     async replace(node: TestNode) {
       const { length } = node.log;
       await startNodes([node]);
-      return replacementWaitSeconds + safetySnapshotSeconds(node.log.slice(length));
+      // S6: the snapshot before a membership change.
+      return replacementWaitSeconds + secondsIn(/\.securing$/, node.log.slice(length));
     },
     restore: () => startNodes(nodes),
     async settle() {
@@ -66,12 +78,12 @@ export async function managedEtcd(seed: string): Promise<Side> {
 
 const stateChangeSchema = z.object({ time: z.coerce.date(), from: z.string(), to: z.string() });
 
-/** S6: the time that a node spent on the snapshot before a membership change. */
-function safetySnapshotSeconds(log: string): number {
+/** Returns the length of a node's first stay in a state. */
+function secondsIn(state: RegExp, log: string): number {
   const changes = log
     .split('\n')
     .flatMap((line) => stateChangeSchema.safeParse(jsonOrNull(line)).data ?? []);
-  const entered = changes.find(({ to }) => to.endsWith('.securing'));
-  const left = changes.find(({ from }) => from.endsWith('.securing'));
+  const entered = changes.find(({ to }) => state.test(to));
+  const left = changes.find(({ from, to }) => state.test(from) && !state.test(to));
   return entered && left ? (left.time.getTime() - entered.time.getTime()) / 1_000 : 0;
 }

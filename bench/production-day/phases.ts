@@ -1,10 +1,11 @@
 import { randomUUID } from 'node:crypto';
-import { tmpdir } from 'node:os';
+import { cpus, tmpdir } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { waitUntil } from '../../test/support/wait-until.ts';
 import { secondsOf } from '../compare.ts';
 import { flushDisk } from '../digest-database.ts';
 import { withinMs } from '../plain-cluster.ts';
+import { cpuSeconds } from '../process-use.ts';
 import { findNodeWithRole } from '../roles.ts';
 import { awaitBackup, awaitVerified, longestLagSeconds, takePeakMb } from './backup-watch.ts';
 import { keyAt, keyCountOf } from './database.ts';
@@ -27,7 +28,7 @@ type Phase = (side: Side, options: Options) => Promise<Figures>;
 const connectedMs = 6_000;
 
 const timed =
-  (event: 'snapshot' | 'testRestore' | 'restart'): Phase =>
+  (event: 'snapshot' | 'testRestore'): Phase =>
   (side, options) =>
     underLoad(side, options, async () => ({ seconds: await secondsOf(() => side[event]()) }));
 
@@ -36,11 +37,18 @@ const phases: Readonly<Record<Result['phase'], Phase>> = {
   steady: (side, options) =>
     underLoad(side, options, async (signal) => {
       side.watch?.(signal);
+      const before = cpuTimesOf(side);
       await pause(1_000 * options.seconds);
-      return {};
+      return cpuUseSince(before, side);
     }),
   'restore-test': timed('testRestore'),
-  restart: timed('restart'),
+  restart: (side, options) =>
+    underLoad(side, options, async () => {
+      const [before, startedAtMs] = [cpuTimesOf(side), performance.now()];
+      const steps = await side.restart();
+      const seconds = (performance.now() - startedAtMs) / 1_000;
+      return { ...steps, ...cpuUseSince(before, side), seconds };
+    }),
   async 'lost-disk'(side, options) {
     await pause(connectedMs);
     const lost = await findNodeWithRole(side.members, 'follower');
@@ -105,6 +113,24 @@ async function underLoad(
     ended.abort();
     load.close();
   }
+}
+
+function cpuTimesOf(side: Side) {
+  const sumOf = (values: readonly number[]) => values.reduce((sum, value) => sum + value, 0);
+  const pids = side.daemons().flatMap(({ pid }) => pid ?? []);
+  return {
+    totalMs: sumOf(cpus().flatMap(({ times }) => Object.values(times))),
+    idleMs: sumOf(cpus().map(({ times }) => times.idle)),
+    e2dMs: 1_000 * sumOf(pids.map(cpuSeconds)),
+  };
+}
+
+/** Shows whether slow writes come from busy cores, and how much of that is e2d's own work. */
+function cpuUseSince(before: ReturnType<typeof cpuTimesOf>, side: Side): Figures {
+  const now = cpuTimesOf(side);
+  const percentOf = (field: 'idleMs' | 'e2dMs') =>
+    (100 * (now[field] - before[field])) / (now.totalMs - before.totalMs);
+  return { busyPercent: 100 - percentOf('idleMs'), e2dCpuPercent: percentOf('e2dMs') };
 }
 
 function hasE2d(side: Side): boolean {

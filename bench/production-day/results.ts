@@ -20,6 +20,9 @@ export const figureTitles = {
   netSeconds: 'Net time, s',
   downloadSeconds: 'Of the net time, download and decryption, s',
   defragmentationSeconds: 'Of the net time, compaction and defragmentation, s',
+  stopSeconds: 'Longest stop of a member, s',
+  launchSeconds: "Longest preparation of a member's start, s",
+  startSeconds: 'Longest start of a member, until it serves, s',
   longestMs: 'Longest write, ms',
   longestKeptMs: 'Longest write that etcd did not drop, ms',
   droppedWrites: 'Writes that etcd dropped at a change of leader',
@@ -28,6 +31,8 @@ export const figureTitles = {
   compactions: 'Compactions',
   lagSeconds: 'Longest lag of the backup, s',
   afterwardsSeconds: 'Comparisons and snapshots afterwards, s',
+  busyPercent: 'Use of all cores, %',
+  e2dCpuPercent: 'Of that, the e2d daemons, %',
   peakMb: 'Peak memory of e2d, MB',
 } as const;
 

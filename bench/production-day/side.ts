@@ -1,6 +1,7 @@
 import type { StatusReport } from '../../machines/status-report.ts';
 import type { ClientFiles } from '../../test/support/client-access.ts';
 import type { ExpectedMember } from '../../test/support/healthy-view.ts';
+import type { Figures } from './results.ts';
 
 /** A running `e2d run` or `e2d backup`. */
 export interface Daemon {
@@ -20,7 +21,8 @@ export interface Side {
   watch?(signal: AbortSignal): void;
   snapshot(): Promise<unknown>;
   testRestore(): Promise<unknown>;
-  restart(): Promise<unknown>;
+  /** Resolves to the longest time of each step of a member's restart. */
+  restart(): Promise<Figures>;
   /** Kills these members, and deletes their data. */
   loseDisks(members: readonly ExpectedMember[]): Promise<unknown>;
   /** Resolves to the seconds that safety rules made it wait. */
