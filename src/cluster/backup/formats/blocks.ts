@@ -2,6 +2,7 @@
 export const blockBytes = 2 ** 20;
 /** Enough for a block that does not compress, so that zlib needs only one buffer. */
 export const maxOutputBytes = blockBytes + 4096;
+const spareOutputBytes = 64 * 1024;
 /** Keeps two cores busy, and leaves one of Node's four pool threads for files. */
 const maxJobs = 3;
 
@@ -12,12 +13,23 @@ export interface Block {
   readonly isLast: boolean;
 }
 
-/** Converts several blocks at a time. A block is valid until its conversion has finished. */
-export function mapBlocks<Result>(
+/**
+ * Compresses several blocks at a time. A block is valid until its compression has finished.
+ *
+ * `chunkSize` is the size of zlib's output buffer. It follows the last result, because V8 counts
+ * the unused part too, and would collect its whole heap more often.
+ */
+export async function* compressBlocks(
   chunks: AsyncIterable<Uint8Array>,
-  convert: (block: Block) => Promise<Result>,
-): AsyncGenerator<Result> {
-  return mapAhead(blocksOf(chunks), convert);
+  compress: (block: Block, chunkSize: number) => Promise<Buffer>,
+): AsyncGenerator<Block> {
+  let chunkSize = maxOutputBytes;
+  const blocks = mapAhead(blocksOf(chunks), async (block) => {
+    const bytes = await compress(block, chunkSize);
+    chunkSize = Math.min(maxOutputBytes, Math.ceil(1.5 * bytes.length) + spareOutputBytes);
+    return { ...block, bytes };
+  });
+  for await (const block of blocks) yield { ...block, bytes: takeOutput(block.bytes) };
 }
 
 /** Converts several items at a time, and yields the results in order. */
@@ -64,6 +76,6 @@ async function* blocksOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Bloc
 export function takeOutput(output: Buffer): Buffer {
   const { buffer, byteOffset, length } = output;
   // A small buffer may be part of a shared pool.
-  if (!(buffer instanceof ArrayBuffer) || buffer.byteLength !== maxOutputBytes) return output;
+  if (!(buffer instanceof ArrayBuffer) || buffer.byteLength <= Buffer.poolSize) return output;
   return Buffer.from(structuredClone(buffer, { transfer: [buffer] }), byteOffset, length);
 }

@@ -1,6 +1,6 @@
 import { promisify } from 'node:util';
 import { constants, crc32, deflateRaw, deflateRawSync, type ZlibOptions } from 'node:zlib';
-import { mapBlocks, maxOutputBytes, takeOutput } from './blocks.ts';
+import { compressBlocks } from './blocks.ts';
 
 /** It saves a tenth of a database compared with level 3. Higher levels barely reduce the size. */
 const level = 4;
@@ -20,15 +20,15 @@ export async function* gzip(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<U
   let checksum = 0;
   let total = 0;
   yield gzipHeader;
-  const blocks = mapBlocks(chunks, ({ bytes, isLast }) => {
+  const blocks = compressBlocks(chunks, ({ bytes, isLast }, chunkSize) => {
     checksum = crc32(bytes, checksum);
     total += bytes.length;
     if (isLast) return deflate(bytes, { level });
     // This ends the block at a byte boundary, so that the next one can simply follow it.
     const flushing = { flush: constants.Z_SYNC_FLUSH, finishFlush: constants.Z_SYNC_FLUSH };
-    return deflate(bytes, { ...effortFor(bytes), ...flushing, chunkSize: maxOutputBytes });
+    return deflate(bytes, { ...effortFor(bytes), ...flushing, chunkSize });
   });
-  for await (const block of blocks) yield takeOutput(block);
+  for await (const { bytes } of blocks) yield bytes;
   yield gzipTrailer(checksum, total);
 }
 

@@ -6,7 +6,7 @@ import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:cr
 import { promisify } from 'node:util';
 import { brotliCompress, brotliDecompress, constants } from 'node:zlib';
 import { corruptError } from '../../../base/errors/format-errors.ts';
-import { blockBytes, mapAhead, mapBlocks, maxOutputBytes, takeOutput } from './blocks.ts';
+import { blockBytes, compressBlocks, mapAhead, maxOutputBytes, takeOutput } from './blocks.ts';
 import type { ChunkReader } from './chunk-reader.ts';
 import { encryptionMagic } from './encryption.ts';
 import type { SnapshotKey } from './snapshot-key.ts';
@@ -27,7 +27,6 @@ const decompress = promisify(brotliDecompress);
 const packing = {
   params: { [constants.BROTLI_PARAM_QUALITY]: 1, [constants.BROTLI_PARAM_LGWIN]: 20 },
   flush: constants.BROTLI_OPERATION_FINISH,
-  chunkSize: maxOutputBytes,
 };
 const unpacking = { chunkSize: maxOutputBytes, maxOutputLength: blockBytes };
 
@@ -42,15 +41,15 @@ export async function* seal(
   const header = Buffer.concat([sealedMagic, flags, keyId, randomBytes(saltBytes)]);
   const streamKey = streamKeyOf(key, header);
   yield header;
-  const blocks = mapBlocks(chunks, async ({ bytes, index, isLast }) => {
-    const packed = await compress(bytes, packing);
-    return { packed, index, lastFlag: Number(isLast) };
-  });
-  for await (const { packed, index, lastFlag } of blocks) {
+  const blocks = compressBlocks(chunks, ({ bytes }, chunkSize) =>
+    compress(bytes, { ...packing, chunkSize }),
+  );
+  for await (const { bytes: packed, index, isLast } of blocks) {
+    const lastFlag = Number(isLast);
     const prefix = Buffer.alloc(prefixBytes, lastFlag);
     prefix.writeUIntBE(packed.length, 1, 3);
     const cipher = createCipheriv('aes-256-gcm', streamKey, nonceOf(index, lastFlag));
-    const ciphertext = cipher.update(takeOutput(packed));
+    const ciphertext = cipher.update(packed);
     yield Buffer.concat([prefix, ciphertext, cipher.final(), cipher.getAuthTag()]);
   }
 }
