@@ -60,7 +60,7 @@ export const rules = {
   S35: 'A restore is checked against what etcd held.',
   S36: 'Watching etcd does not stop it.',
   S37: 'Following the advice of e2d never deletes an application’s keys without a preview.',
-  S38: 'One member is not the cluster.',
+  S38: 'The backup is the witness, and members do not vote.',
   S39: 'An undo changes only what the mistake changed.',
   S40: 'A cluster that has lost its data does not displace its backup.',
 } as const;

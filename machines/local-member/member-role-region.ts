@@ -190,8 +190,12 @@ export const memberRoleRegion = memberSetup.createStateConfig({
         id: 'giveUpLeadership',
         src: 'handOverLeadership',
         input: ({ context }) => damagedLeaderRequest(context),
-        onError: { actions: withError('send error.reported') },
+        onDone: { target: 'leadershipOffered' },
+        onError: { target: 'leadershipOffered', actions: withError('send error.reported') },
       },
+    },
+    leadershipOffered: {
+      description: 'Waits for the probes to show another leader, and retries if they do not.',
       after: { refusalRetry: { target: 'voter' } },
     },
     updatingPeerUrl: {

@@ -1,11 +1,11 @@
-import type { ClusterRecord, PinnedSnapshot } from '../../../machines/facts.ts';
+import type { ClusterRecord, Member, PinnedSnapshot } from '../../../machines/facts.ts';
+import type { ClusterAffiliation } from '../../../machines/lifecycle/foreign-nodes.ts';
 import type {
   ClusterVersions,
   VersionConflict,
 } from '../../../machines/versions/version-conflicts.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import type { NodeProcesses } from '../../adapters/etcd/process/node-processes.ts';
-import type { ReadOnlySnapshotHost } from '../backup/host.ts';
 import type { DiskHost } from '../disk/host.ts';
 import type { NodeResources } from '../shared/resources.ts';
 
@@ -36,6 +36,13 @@ export interface RecordHost {
   ): Promise<void>;
 }
 
+/** S38: what the backup has found out about the members. */
+interface DamageHost {
+  readonly snapshots: {
+    damagedAmong(members: readonly Member[], cluster: ClusterAffiliation): readonly Member[];
+  } | null;
+}
+
 export type MembershipResources = NodeResources<
-  LockHost & JoinHost & RecordHost & DiskHost & ReadOnlySnapshotHost
+  LockHost & JoinHost & RecordHost & DiskHost & DamageHost
 >;
