@@ -64,9 +64,11 @@ export function judgeMembers(evidence: Evidence): Judgement {
   }
   if (differing.length === 0) return { kind: 'intact' };
   if (intact.length === 0) return { ...contradicted, ...judgeRevert(evidence) };
+  // A member that an earlier history has condemned casts no doubt on this one.
+  const hasNewRival = rivals.some(({ memberId }) => !evidence.damagedIds?.includes(memberId));
   const mayHaveFollowedDamage =
     intact.some(({ memberId }) => lowerIds.includes(memberId)) ||
-    (isUnconfirmed && intact.filter(({ mayBeCopy }) => !mayBeCopy).length < 2);
+    (isUnconfirmed && hasNewRival && intact.filter(({ mayBeCopy }) => !mayBeCopy).length < 2);
   if (hasMajority || (rivals.length > 0 && mayHaveFollowedDamage)) return newDispute;
   return { kind: 'damaged', memberIds: idsOf(differing), isProvisional: intact.length === 1 };
 }

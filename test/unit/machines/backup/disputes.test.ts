@@ -35,6 +35,7 @@ test.each([
   ['=!!', {}, 'differs 1,2'],
   ['==a', { isUnconfirmed: true }, 'damaged 2'],
   ['=a?', { isUnconfirmed: true }, 'dispute'],
+  ['=a?', { isUnconfirmed: true, damagedIds: ['1'] }, 'differs 1'],
   ['=a?', { lowerIds: ['0'] }, 'dispute'],
   ['==a', { lowerIds: ['0', '1'] }, 'dispute'],
   ['=aa', {}, 'dispute'],
