@@ -151,7 +151,13 @@ export class BackupSource {
       refused.push(candidate);
       throw new DamagedMemberError(candidate.endpoint.url);
     };
-    const source = await open({ ...this.#deps, refuse }, known, signal)
+    const access = { ...this.#deps, refuse };
+    const source = await open(access, known, signal)
+      .catch((error: unknown) => {
+        // S30: before the first snapshot, only the damaged member can name the others.
+        if (known.cluster !== null || refused[0] === undefined) throw error;
+        return open(access, { ...known, ...this.#membersOf(refused[0]) }, signal);
+      })
       .catch((error: unknown) => {
         arbiter.noteChoice(refused[0]?.status.memberId ?? null);
         throw error;
@@ -391,12 +397,14 @@ export class BackupSource {
     return this.#deps.backup.arbiter.isDamaged({ ...status, voters });
   }
 
+  #membersOf(source: OpenSource) {
+    const cluster = clusterOf(source);
+    return { cluster, memberUrls: usableMemberUrls(cluster.members, this.#deps.urls) };
+  }
+
   async #knownCluster(signal: AbortSignal) {
     const { urls } = this.#deps;
-    if (this.#current !== null) {
-      const cluster = clusterOf(this.#current);
-      return { cluster, memberUrls: usableMemberUrls(cluster.members, urls) };
-    }
+    if (this.#current !== null) return this.#membersOf(this.#current);
     this.#storedAtStart ??= externalLineages((await this.#listStore(signal)).entries);
     // S22: the backup store may be shared, or the operator may have moved on to another cluster.
     const hadEndpoint = ({ endpoints }: ExternalLineage) => endpoints.some((u) => urls.includes(u));

@@ -161,6 +161,7 @@ export class Arbiter {
     const { seat, measurements } = evidence;
     const differing = measurements.filter((one) => !isIntact(one));
     if (majorityAgainst(evidence).length > 0) {
+      this.#lastResortId = null;
       await this.verdicts.record([seat.memberId], 'differs', { ...seat, signal });
       throw new DamagedMemberError(endpoint.url);
     }
