@@ -36,6 +36,7 @@ export function doubtFromStatus(
   status: MemberStatus,
 ): Doubt | null {
   if (status.clusterId !== clusterId) return disproved(`the cluster ID is now ${status.clusterId}`);
-  const isRestored = isBehind(positionOf(status), position);
-  return isRestored ? disproved('the cluster was restored or reverted') : null;
+  // S38: a member that has skipped writes is behind too.
+  if (!isBehind(positionOf(status), position)) return null;
+  return disproved('etcd is behind it, as after a restore or a revert');
 }

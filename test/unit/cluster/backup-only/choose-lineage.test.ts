@@ -37,7 +37,7 @@ describe('S26: a new connection', () => {
 
   test.each([
     ['another cluster ID', { clusterId: 'c2' }, 'the cluster ID is now c2'],
-    ['an earlier Raft term', { raftTerm: 2 }, 'restored or reverted'],
+    ['an earlier Raft term', { raftTerm: 2 }, 'etcd is behind it'],
   ])('starts a new lineage for %s', async (_, cluster, reason) => {
     const { store } = await backedUp();
     const result = await lineageToContinue(evidence, candidateFor(store, cluster));
