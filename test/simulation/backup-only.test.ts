@@ -238,6 +238,35 @@ test('S38: an operator accepts a revert whose other changes are compacted', asyn
   expect([result.violations, result.knownRisks]).toEqual([[], ['rollback-like-damage']]);
 });
 
+test('S30, S38: a first snapshot is taken although the only listed member is damaged', async () => {
+  const result = await runBackupScenario(drawBackupScenario(90));
+  expect([result.violations, result.knownRisks]).toEqual([[], []]);
+});
+
+test('S38: a member that is known to be damaged disputes no later snapshot', async () => {
+  const result = await runBackupScenario(drawBackupScenario(284));
+  expect(result.violations, failureLines(result).join('\n')).toEqual([]);
+  expect(result.tail.join()).not.toContain('disputed');
+});
+
+test.each([
+  ['a follower that skips writes is named', 0.801, []],
+  [
+    'the member that e2d reads skips writes, and an operator replaces it',
+    0.201,
+    ['followed-damage'],
+  ],
+  ['the member that e2d reads loses writes, which is no revert', 0.211, []],
+])('S38: %s', async (_, strength, risks) => {
+  const faults = [{ ...fault('writes-skipped', 40, 41, strength), machines: [2] }];
+  expect((await passing(faults, { size: 3, delayMs: 1_000 })).knownRisks).toEqual(risks);
+});
+
+test('S28, S38: an operator ends a dispute between the last two members', async () => {
+  const result = await runBackupScenario(drawBackupScenario(31_900_036));
+  expect(result.violations, failureLines(result).join('\n')).toEqual([]);
+});
+
 test('the first 50 seeds draw every kind of fault', () => {
   const scenarios = Array.from({ length: 50 }, (_, at) => drawBackupScenario(at + 1));
   const drawn = new Set(scenarios.flatMap(({ faults }) => faults.map(({ kind }) => kind)));

@@ -10,7 +10,7 @@ import { coverageGaps } from './coverage-gaps.ts';
 const resultOf = memoize(runScenario);
 
 /** These inject faults or take transitions that the first 30 seeds miss. */
-const coverageSeeds = [34, 42, 44, 45, 55, 57];
+const coverageSeeds = [34, 37, 42, 44, 45, 55, 57, 73];
 const seeds = [...Array.from({ length: 30 }, (_, at) => at + 1), ...coverageSeeds].map(
   (seed) => [seed, drawScenario(seed)] as const,
 );

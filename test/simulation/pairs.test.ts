@@ -16,6 +16,7 @@ const sample = [
   'three:operator-restore+store-flaky',
   'one:disk-slow+value-damaged',
   'three:cluster-paused+value-damaged',
+  'three:disk-lost+writes-skipped',
   'backup:save+value-damaged',
   'backup:compacted+value-damaged',
   'backup:backup-stopped+same-revision',

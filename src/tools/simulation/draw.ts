@@ -8,7 +8,7 @@ import { requestFaultKinds } from './request-faults.ts';
 import { drawSecondDeployment } from './second-deployment/draw-plan.ts';
 import type { SecondDeployment } from './second-deployment/plan.ts';
 import { SeededRandom } from './seeded-random.ts';
-import { withSilentDamage } from './silent-damage.ts';
+import { damageKinds, withSilentDamage } from './silent-damage.ts';
 import type { ClusterSettings } from './world.ts';
 
 /** The run that a seed determines: a cluster and its faults. */
@@ -36,8 +36,10 @@ export function drawScenario(seed: number, kinds: readonly FaultKind[] = faultKi
   if (scenario.second !== undefined || scenario.group !== undefined) return scenario;
   const { size, snapshots } = scenario.draft;
   const drawn = kinds.includes('image-replaced') ? withRollout(scenario, healAtMs) : scenario;
-  if (snapshots === null || !kinds.includes('value-damaged')) return drawn;
-  return { ...drawn, faults: withSilentDamage(drawn.faults, { seed, size }) };
+  if (snapshots === null) return drawn;
+  const faults = withSilentDamage(drawn.faults, { seed, size, kinds: damageKinds });
+  const isLeftOut = faults.some((one) => !drawn.faults.includes(one) && !kinds.includes(one.kind));
+  return isLeftOut ? drawn : { ...drawn, faults };
 }
 
 function drawWithoutRollout(seed: number, kinds: readonly FaultKind[]): Scenario {
@@ -173,7 +175,7 @@ const drawnLast: readonly FaultKind[] = [
   'database-damaged',
   'members-adopted',
   'image-replaced',
-  'value-damaged',
+  ...damageKinds,
 ];
 
 /** Faults that only apply before a cluster has formed. */

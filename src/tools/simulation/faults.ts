@@ -2,6 +2,7 @@ import { adoptMembers } from './adoption.ts';
 import { caRotationFault } from './certificates/ca-rotation.ts';
 import { tlsMigration } from './certificates/tls-migration.ts';
 import { changeFaults, changeKinds } from './change-faults.ts';
+import { damageFaults } from './damage-faults.ts';
 import { diskFaults, diskKinds } from './disk-faults.ts';
 import type { DrawnFault } from './drawn-fault.ts';
 import { replaceImage } from './images/replace-image.ts';
@@ -11,7 +12,7 @@ import { neighbourFaults, neighbourKinds } from './neighbour-faults.ts';
 import { persistentFaultKinds, persistentFaults } from './persistent-faults.ts';
 import { recoveryFaults, recoveryKinds } from './recovery-faults.ts';
 import { requestFaultKinds, requestFaults } from './request-faults.ts';
-import { damageValue } from './silent-damage.ts';
+import { damageKinds } from './silent-damage.ts';
 import type { SimulatedMachine } from './simulated-machine.ts';
 import type { World } from './world.ts';
 
@@ -62,7 +63,7 @@ export const faultKinds = [
   'database-damaged',
   'members-adopted',
   'image-replaced',
-  'value-damaged',
+  ...damageKinds,
 ] as const;
 
 export type FaultKind = (typeof faultKinds)[number];
@@ -236,7 +237,7 @@ const injections: Readonly<Record<FaultKind, Inject>> = {
   'database-damaged': damageDatabases,
   'members-adopted': adoptMembers,
   'image-replaced': replaceImage,
-  'value-damaged': damageValue,
+  ...damageFaults((world, fault) => inject(world, { ...fault, kind: 'disk-lost' })),
 };
 
 /** 400 days, as with a clock without a battery or one that was set wrongly. */

@@ -9,6 +9,7 @@ export const knownRiskRows = {
   'disk-rolled-back': 'One disk is reverted',
   'damaged-segment': 'A change log segment is deleted or damaged',
   'uncontradicted-damage': "A member's value is damaged, and the backup has nothing",
+  'followed-damage': 'The member that the backup follows is damaged',
   'damage-like-rollback': "A write since etcd's last compaction is damaged",
   'rollback-like-damage': 'No other member can be asked after a revert',
   'wrong-clocks': 'Several clocks are wrong',

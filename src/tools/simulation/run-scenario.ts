@@ -26,6 +26,7 @@ import { Client } from './client.ts';
 import { Coverage, type CoverageData } from './coverage.ts';
 import { durationMs, type Scenario } from './draw.ts';
 import { FaultSchedule } from './fault-schedule.ts';
+import { repairDamage } from './operator/repair-damage.ts';
 import { isOneHealthyCluster, type Repair, repair } from './repair.ts';
 import { runSecondDeployment } from './second-deployment/run.ts';
 import type { SecondOutcome } from './second-deployment/stage.ts';
@@ -114,7 +115,10 @@ export async function runScenario(
   endTailAtViolation();
   const repaired = isOneHealthyCluster(world) ? null : await repair(world, note);
   if (repaired !== null) for (const checker of [...safety, leastLoss]) checker.finish?.(world);
-  const found = () => [...checkers.violations, ...(repaired?.violations ?? [])];
+  const damage = scenario.isShort ? null : await repairDamage(world, note);
+  if (damage !== null) for (const checker of safety) checker.finish?.(world);
+  const repairs = [repaired, damage].filter((one) => one !== null);
+  const found = () => [...checkers.violations, ...repairs.flatMap((one) => one.violations)];
   const stage = { world, seed, draft, client, trace, coverage, schedule, checkers, safety };
   const second =
     scenario.second && found().length === 0 && !world.isBeyondRemedy
@@ -136,7 +140,7 @@ export async function runScenario(
     stands: liveness.stands,
     outcome: outcomeOf(repaired, leastLoss),
     ...(second && { second: second.outcome }),
-    remedies: [...(repaired?.log ?? []), ...(second?.log ?? [])],
+    remedies: [...repairs.flatMap(({ log }) => log), ...(second?.log ?? [])],
     tail: trace.tail,
     coverage: coverage.data(),
   };

@@ -29,3 +29,9 @@ export function statusOf(machine: SimulatedMachine, earlier?: NodeSnapshot): Sta
     clock: e2dProcess.time,
   });
 }
+
+/** Returns what `e2d status --json` says about the backup's health on a machine. */
+export function backupHealthOf({ e2dProcess }: SimulatedMachine) {
+  return e2dProcess?.host.snapshots?.statusInputs(e2dProcess.node.driver.snapshot.context)
+    .backupHealth;
+}

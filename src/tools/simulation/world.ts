@@ -10,6 +10,7 @@ import { snapshotConfigOf as checkedSnapshotConfig } from '../../base/config/sna
 import { readValues } from '../../base/config/values.ts';
 import type { DriverEntry } from '../../cluster/shared/effects.ts';
 import { type CertificateFiles, trustEachOther } from './certificates/trust.ts';
+import { DamageLedger } from './damage-ledger.ts';
 import { type DataDir, type EtcdDisk, hadLeader, lastIndex } from './etcd/disk.ts';
 import type { AcknowledgedWrite, ConfigChangeEvent } from './etcd/events.ts';
 import { EtcdModel } from './etcd/model.ts';
@@ -92,6 +93,7 @@ export class World implements SharedWorld {
   readonly givenUp = new Set<string>();
   /** Clusters that an operator declared lost, and asked e2d to rebuild. */
   readonly replaced = new Set<ClusterId>();
+  readonly damage = new DamageLedger();
   readonly recoveries = new RivalRecoveries();
   /** The cluster sizes that an operator requested. */
   readonly requestedSizes = new Set<number>();

@@ -23,6 +23,7 @@ export type BackupProcessHost = StoreProcess['machine'] & {
     readonly store: SimulatedStore;
     readonly trace: Trace;
     readonly snapshots: SnapshotConfig;
+    onWarning(message: string): void;
   };
   readonly endpoints: readonly string[];
   /** The content of `resume-point.json`. */
@@ -52,10 +53,14 @@ export class BackupProcess implements StoreProcess {
     const startValues = { nonce: random.hexadecimal(16), jitter: random.next() };
     this.settings = backupOnlySettings(target, startValues);
     const log = (...args: unknown[]) => world.trace.note(world, `${machine.name} ${args.at(-1)}`);
+    const warn = (...args: unknown[]) => {
+      log(...args);
+      world.onWarning(String(args.at(-1)));
+    };
     this.#parts = composeBackupOnly(target, {
       host: simulatedBackupHost(this, world.store),
       dial: async (url) => this.#dial(url),
-      log: { info: log, warn: log },
+      log: { info: log, warn },
       resumePoint: {
         read: () => this.reach(async () => machine.resumePoint, false),
         write: (evidence) =>

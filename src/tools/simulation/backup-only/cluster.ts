@@ -1,6 +1,6 @@
 import { Caller, type Listener } from '../etcd/caller.ts';
 import type { Command } from '../etcd/commands.ts';
-import { EtcdDisk } from '../etcd/disk.ts';
+import { type DataDir, EtcdDisk } from '../etcd/disk.ts';
 import type { RaftMember } from '../etcd/member.ts';
 import { EtcdModel } from '../etcd/model.ts';
 import type { EtcdProcess } from '../etcd/process.ts';
@@ -58,6 +58,22 @@ export class Cluster {
     return this.#data.hosts
       .flatMap((host) => this.model.listenerAt(clientUrlOf(host))?.member ?? [])
       .filter(({ process }) => process.isRunning && !process.isPaused);
+  }
+
+  /** The data of each member, followed by the data that an operator has moved aside. */
+  get dataDirs(): readonly DataDir[] {
+    const aside = this.#disks.flatMap((disk) => disk.aside);
+    return [...this.#disks, ...aside].flatMap(({ data }) => data ?? []);
+  }
+
+  /** Gives a member an intact copy of the data. Unlike a real replacement, it keeps its ID. */
+  replaceData({ host, disk, data }: RaftMember): void {
+    const index = this.#data.hosts.indexOf(host);
+    const { damage: _, ...intact } = data;
+    this.member(index)?.kill();
+    disk.moveAside('by the operator');
+    disk.format({ ...intact, log: [...data.log] });
+    this.startMember(index);
   }
 
   member(index: number): EtcdProcess | undefined {

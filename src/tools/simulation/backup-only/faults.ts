@@ -1,17 +1,16 @@
 import type { DrawnFault } from '../drawn-fault.ts';
 import type { Command } from '../etcd/commands.ts';
 import { hasRepeatedValues } from '../repeated-writes.ts';
-import { damageBackedUpValue, saveAfterDamage } from '../silent-damage.ts';
 import type { Origin } from './cluster.ts';
 import {
   bumpedData,
   type ClusterData,
-  clientUrlOf,
   earlierData,
   emptyData,
   restoredData,
   withCommands,
 } from './cluster-data.ts';
+import { damageFaults } from './damage-faults.ts';
 import type { Site, SiteOptions } from './site.ts';
 import { healAtMs } from './timing.ts';
 import type { BackupWorld } from './world.ts';
@@ -117,24 +116,12 @@ function loseMember({ original: { cluster }, lineages, time }: BackupWorld) {
   return nothing;
 }
 
-/** Below strength 0.7, it hits the member that e2d reads. Below 0.2, the key is written again. */
-function damageValue(world: BackupWorld, drawn: DrawnFault) {
-  const { original: site, store, machine, time } = world;
-  const { model, data } = site.cluster;
-  const source = drawn.strength < 0.7 ? machine.running?.connection?.url : undefined;
-  const url = source ?? clientUrlOf(data.hosts[drawn.machines[0] ?? 0] ?? '');
-  const member = model.listenerAt(url)?.member;
-  const key = member && world.damage === null ? damageBackedUpValue(member, store) : null;
-  if (!member || key === null) return null;
-  world.damage = { cluster: site.cluster, member, isAccepted: false };
-  if (drawn.strength >= 0.2) site.sparedKey = key;
-  saveAfterDamage(drawn, time, () => machine.running?.save());
-  return nothing;
-}
-
 const clusterFaults = {
-  // It has no weight, because it is drawn from its own random stream.
-  'value-damaged': fault(0, 0, damageValue),
+  // These have no weight, because they are drawn from their own random streams.
+  'value-damaged': fault(0, 0, damageFaults['value-damaged']),
+  'writes-skipped': fault(0, 0, damageFaults['writes-skipped']),
+  'members-damaged': fault(0, 0, damageFaults['members-damaged']),
+  'damage-in-gap': fault(0, 0, damageFaults['damage-in-gap']),
   restored: fault(
     3,
     20_000,

@@ -2,7 +2,7 @@ import type { StoredEvent } from '../../../../machines/backup/change-log-segment
 import { EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import { eventLine } from '../../../cluster/backup/change-log/segments/event-lines.ts';
 import type { Command } from '../etcd/commands.ts';
-import { withoutDamage } from '../etcd/damage.ts';
+import { type Damage, withoutDamage } from '../etcd/damage.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { StateMachine } from '../etcd/state-machine.ts';
 
@@ -42,6 +42,11 @@ export class TrueHistory {
     }
     this.#machine.apply(command);
     if (!this.states.has(this.revision)) this.#record(nowMs);
+  }
+
+  /** From now on, this is the history of a member with that damage. */
+  damage(damage: Damage): void {
+    this.#machine.damage(damage);
   }
 
   /** Notes that the copied data ends here. A later write is new, even if the parent had it too. */

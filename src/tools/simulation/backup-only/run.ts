@@ -4,7 +4,6 @@ import { Coverage } from '../coverage.ts';
 import { endOfFaults } from '../drawn-fault.ts';
 import type { ScenarioResult } from '../run-scenario.ts';
 import { classify, judge } from '../verdict.ts';
-import { acceptDispute } from './accept-dispute.ts';
 import { acceptLoss } from './accept-loss.ts';
 import type { BackupChecker, Report } from './checkers/backup-checker.ts';
 import { CatchUpChecker } from './checkers/catch-up.ts';
@@ -14,10 +13,11 @@ import { ExactPointsChecker } from './checkers/exact-points.ts';
 import { LostDataChecker } from './checkers/lost-data.ts';
 import { OneHistoryChecker } from './checkers/one-history.ts';
 import { OtherClustersChecker } from './checkers/other-clusters.ts';
+import { DamageOperator } from './damage-operator.ts';
 import { backupFaults } from './faults.ts';
 import { noteHiddenRevert } from './hidden-revert.ts';
 import type { BackupFault, BackupScenario } from './scenario.ts';
-import { endMs, healAtMs } from './timing.ts';
+import { endMs, healAtMs, repairEndMs } from './timing.ts';
 import { BackupWorld } from './world.ts';
 
 export interface BackupResult extends ScenarioResult {
@@ -39,10 +39,12 @@ export async function runBackupScenario(scenario: BackupScenario): Promise<Backu
     violations.push({ rule, sentence, atMs: time.nowMs() });
   };
   const points = new ExactPointsChecker(world, report);
+  const damage = new DamagedMembersChecker(world, report);
+  const operator = new DamageOperator(world);
   const checkers: readonly BackupChecker[] = [
     new OneHistoryChecker(world, report),
     points,
-    new DamagedMembersChecker(world, report),
+    damage,
     new LostDataChecker(world, report),
     new OtherClustersChecker(world, report),
     new CrashLoopChecker(world, report),
@@ -52,11 +54,13 @@ export async function runBackupScenario(scenario: BackupScenario): Promise<Backu
     noteHiddenRevert(change, world);
     for (const checker of checkers) checker.onStoreChange?.(change, writer);
   };
+  world.onWarning = (message) => damage.onWarning(message);
   const injected = scheduleFaults(world, faults);
   const faultsEndMs = endOfFaults(faults);
   if (isShort) world.original.lastWriteMs = faultsEndMs + checkEveryMs;
   const isSafe = () => violations.every((one) => classify(one).kind !== 'safety');
-  while (time.nowMs() < endMs && isSafe()) {
+  const isAboutDamage = () => time.nowMs() < repairEndMs && (damage.isUnnamed || operator.isBusy);
+  while ((time.nowMs() < endMs || isAboutDamage()) && isSafe()) {
     const nextMs = time.nowMs() + checkEveryMs;
     if (isShort && time.nowMs() < faultsEndMs && faultsEndMs <= nextMs) {
       // This is what an operator would restore from, before e2d has repaired anything.
@@ -66,7 +70,7 @@ export async function runBackupScenario(scenario: BackupScenario): Promise<Backu
     await time.runUntil(nextMs);
     for (const checker of checkers) await checker.check?.();
     if (time.nowMs() > (isShort ? faultsEndMs : healAtMs)) {
-      await acceptDispute(world);
+      await operator.act();
       await acceptLoss(world);
     }
     if (isShort && (await isSettled(world))) {

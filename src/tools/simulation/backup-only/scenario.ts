@@ -1,6 +1,7 @@
 import type { DrawnFault } from '../drawn-fault.ts';
 import { SeededRandom } from '../seeded-random.ts';
 import { withSilentDamage } from '../silent-damage.ts';
+import { backupDamageKinds } from './damage-faults.ts';
 import { type BackupFaultKind, backupFaults } from './faults.ts';
 import type { BackupSettings } from './settings.ts';
 import { firstFaultMs, healAtMs } from './timing.ts';
@@ -43,7 +44,7 @@ export function drawBackupScenario(seed: number): BackupScenario {
   return {
     seed,
     backup: { ...backup, scanMs },
-    faults: withSilentDamage(faults, { seed, size: backup.size }),
+    faults: withSilentDamage(faults, { seed, size: backup.size, kinds: backupDamageKinds }),
   };
 }
 

@@ -8,3 +8,5 @@ export const healAtMs = 150_000;
  */
 export const lastWriteMs = 215_000;
 export const endMs = 240_000;
+/** A run continues at most this long, while damage waits to be named or repaired. */
+export const repairEndMs = 600_000;

@@ -1,5 +1,5 @@
 import type { SnapshotConfig } from '../../../base/config/node-config.ts';
-import type { RaftMember } from '../etcd/member.ts';
+import { DamageLedger } from '../damage-ledger.ts';
 import type { KnownRisk } from '../known-risks.ts';
 import { ProcessTime } from '../process-time.ts';
 import { SeededRandom } from '../seeded-random.ts';
@@ -9,6 +9,7 @@ import { VirtualTime } from '../virtual-time.ts';
 import { BackupMachine } from './backup-machine.ts';
 import type { Cluster } from './cluster.ts';
 import { clientUrlOf, emptyData } from './cluster-data.ts';
+import type { TrueHistory } from './history.ts';
 import { type BackupSettings, configOf } from './settings.ts';
 import { Site, type SiteOptions } from './site.ts';
 
@@ -19,14 +20,6 @@ export interface TrueLineage {
   /** The clusters that it was written from, oldest first. */
   readonly clusters: Set<Cluster>;
   readonly sinceMs: number;
-}
-
-/** The member whose value a fault has damaged. */
-interface SilentDamage {
-  readonly cluster: Cluster;
-  readonly member: RaftMember;
-  /** An operator has ended the dispute in favor of etcd's data. */
-  isAccepted: boolean;
 }
 
 const wrongHost = '10.9.0.1';
@@ -56,12 +49,13 @@ export class BackupWorld {
   faultsChangedMs = 0;
   /** A clone that leaves no evidence in the backup store. */
   hiddenClone: Site | null = null;
-  damage: SilentDamage | null = null;
+  readonly damage = new DamageLedger();
   /** The snapshots that began a dispute after a revert that nothing could tell from damage. */
   readonly hiddenReverts = new Set<string>();
   /** S40: the lineages whose data an operator has given up. */
   readonly givenUp = new Set<string>();
   onStoreChange: (change: StoreChange, writer: BackupMachine) => void = () => undefined;
+  onWarning: (message: string) => void = () => undefined;
   /** The cluster behind the wrong endpoint, which no machine should back up. */
   readonly stranger: Site | null;
 
@@ -128,8 +122,15 @@ export class BackupWorld {
     return machine;
   }
 
+  /** Returns a cluster's true history, and those of its members that have skipped writes. */
+  historiesOf({ history, dataDirs }: Cluster): readonly TrueHistory[] {
+    this.damage.observe(dataDirs, this.time.nowMs());
+    return [history, ...this.damage.skippingHistories(dataDirs)];
+  }
+
   #keepObserving(): void {
     for (const { cluster } of this.sites) cluster.observe();
+    this.damage.observe(this.original.cluster.dataDirs, this.time.nowMs());
     this.time.setTimeout(() => this.#keepObserving(), observeEveryMs);
   }
 }

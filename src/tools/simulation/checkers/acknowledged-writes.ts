@@ -86,6 +86,8 @@ export class AcknowledgedWrites implements Checker {
 
   #checkSuccessor(world: World, writes: readonly AcknowledgedWrite[], origin: Origin): void {
     const successor = origin.keyspace;
+    // `DamagedMembersChecker` judges a restore of a member that has skipped writes.
+    if (world.damage.lacksWrites(successor)) return;
     // A recovered log can end with uncommitted entries. The other members may have given the same
     // revisions to other writes, before the recovery or after it.
     const committed = this.#committedRevisions.get(successor.sha256) ?? successor.revision;

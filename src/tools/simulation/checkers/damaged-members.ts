@@ -1,96 +1,127 @@
 import { isOwnData } from '../../../../machines/backup/snapshot-id.ts';
 import type { MemberId } from '../../../../machines/facts.ts';
-import { hasDamage } from '../etcd/damage.ts';
-import type { RaftMember } from '../etcd/member.ts';
+import { memberOn, observeDamage } from '../damage-faults.ts';
+import { differs } from '../damage-ledger.ts';
+import type { ConfigChangeEvent } from '../etcd/events.ts';
 import type { WorldEvent } from '../events.ts';
-import { expectedClusterId, isClusterHealthy, servingMachines } from '../health.ts';
-import type { KnownRisk } from '../known-risks.ts';
+import {
+  areConnected,
+  expectedMachines,
+  isClusterHealthy,
+  isHealthyAndReported,
+  servingMachines,
+} from '../health.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
-import type { StoreChange } from '../store/simulated-store.ts';
+import { backupHealthOf } from '../status-of.ts';
+import type { SimulatedStore } from '../store/simulated-store.ts';
 import type { World } from '../world.ts';
-import { intactSnapshots } from './change-log.ts';
 import type { Checker, Violation } from './checker.ts';
-import { addsData, riskOfHiddenDamage, storesDamage } from './hidden-damage.ts';
+import { addsData, DamageRules, type DamageScene } from './damage-rules.ts';
+import { hasOpenDispute, hasVerdict } from './hidden-damage.ts';
 
-/** Returns the member that a new object reports as damaged, if it does. */
-export function accusedMember({ kind, key }: StoreChange): MemberId | undefined {
-  if (kind !== 'objectCreated') return undefined;
-  return /^e2d\.verdicts\/[^/]+\/([^/]+)\/.*-damaged$/.exec(key)?.[1];
-}
+const warningsEveryMs = 2_000;
 
 /** S38: a member is damaged and reported, so restarts wait until an operator has replaced it. */
-export function restartsWaitForDamage({ machines, store }: World): boolean {
-  return machines.some(({ disk: { data } }) => {
-    if (!data?.damage || store === null) return false;
-    const prefix = `e2d.verdicts/${data.clusterId}/${data.memberId}/`;
-    return [...store.objects.keys()].some((key) => key.startsWith(prefix));
-  });
+export function restartsWaitForDamage({ machines, store, damage }: World): boolean {
+  if (store === null || !damage.exists) return false;
+  return machines.some(
+    ({ disk: { data } }) =>
+      data?.damage && (hasVerdict(store, { ...data, id: data.memberId }) || hasOpenDispute(store)),
+  );
 }
 
-/**
- * S38: one member's damaged value is never restored without an operator, and does not stay in the
- * newest snapshot while a majority has the true value. No other member is reported as damaged.
- */
+/** S38 for managed nodes: `DamageRules`, and no copy of a damaged member becomes a voter. */
 export class DamagedMembersChecker implements Checker {
   readonly violations: Violation[] = [];
   readonly #world: () => World;
-  #damaged: RaftMember | undefined;
+  #rules: DamageRules | undefined;
   /** The e2d and etcd processes that ran when the backup last grew before the damage. */
   #lastProcesses: readonly unknown[] = [];
-  #risk: KnownRisk | null = null;
-  /** Once an operator has chosen the damaged value, it is the cluster's own. */
-  #wasChosen = false;
+  /** The learners that e2d could not compare with the backup at some time. */
+  readonly #uncompared = new Set<MemberId>();
+  #warningsReadAtMs = 0;
 
   constructor(world: () => World) {
     this.#world = world;
   }
 
   check(world: World): void {
-    if (!world.machines.some(({ disk }) => disk.data?.damage)) return;
-    this.#damaged = runningMembers(world).find(({ data }) => data.damage) ?? this.#damaged;
+    const rules = this.#rulesOf(world);
+    if (rules === undefined || !world.damage.exists) return;
+    rules.check();
+    for (const copy of learningCopies(world))
+      if (!rules.canExpose(copy)) this.#uncompared.add(copy.id);
+    if (world.time.nowMs() - this.#warningsReadAtMs < warningsEveryMs) return;
+    this.#warningsReadAtMs = world.time.nowMs();
+    for (const { e2dProcess } of world.machines)
+      rules.onWarning(JSON.stringify(e2dProcess?.host.snapshots?.warnings() ?? []));
+  }
+
+  configChanged({ kind, memberId }: ConfigChangeEvent): void {
+    if (kind !== 'promote') return;
+    const world = this.#world();
+    this.check(world);
+    if (learningCopies(world).some(({ id }) => id === memberId) && !this.#uncompared.has(memberId))
+      this.#report('S38', `member ${memberId} is promoted, but it is a copy of a damaged member`);
   }
 
   happened(event: WorldEvent): void {
-    if (event.kind === 'objectCreated') this.#checkObject(event, this.#world());
-    if (event.kind !== 'chosen' || !hasDamage(event.keyspace)) return;
-    this.#wasChosen ||= isOwnData(event.snapshotId) || Boolean(event.order?.snapshotId);
-    if (!this.#wasChosen && !this.#world().accept(this.#risk))
-      this.#report(`${event.machine} chose ${event.snapshotId}, which has a damaged value`);
+    const world = this.#world();
+    const { damage, store, machines } = world;
+    if (event.kind === 'objectCreated') {
+      this.#rulesOf(world)?.onStoreChange(event);
+      if (store !== null && !damage.exists && addsData(event, store))
+        this.#lastProcesses = machines.flatMap(processesOn);
+    }
+    if (event.kind !== 'chosen') return;
+    const rules = this.#rulesOf(world);
+    if (!damage.isIn(event.keyspace)) return;
+    damage.wasChosen ||= isOwnData(event.snapshotId) || Boolean(event.order?.snapshotId);
+    rules?.onRestored(`${event.machine} chose ${event.snapshotId}, which is damaged`);
   }
 
   finish(world: World): void {
-    if (world.store === null || this.#wasChosen || !isClusterHealthy(world)) return;
-    if (servingMachines(world).length < 3) return;
-    const newest = intactSnapshots(world.store).find(
-      ({ keyspace }) => keyspace.clusterId === expectedClusterId(world),
-    );
-    if (newest && hasDamage(newest.keyspace) && !world.accept(this.#risk))
-      this.#report(`the newest snapshot, ${newest.id}, has a damaged value`);
+    if (isClusterHealthy(world)) this.#rulesOf(world)?.finish();
   }
 
-  #checkObject(change: StoreChange, world: World): void {
-    this.check(world);
-    const [accused, damaged] = [accusedMember(change), this.#damaged];
-    if (accused !== undefined && accused !== damaged?.id)
-      this.#report(`member ${accused} is reported as damaged, but it is intact`);
-    const { store, links, machines } = world;
-    if (store === null || !addsData(change, store)) return;
-    if (damaged === undefined) this.#lastProcesses = machines.flatMap(processesOn);
-    if (damaged === undefined || !storesDamage(change, store)) return;
-    const canAskAnother = runningMembers(world)
-      .filter(
-        ({ id, process }) => id !== damaged.id && damaged.config.isVoter(id) && !process.isPaused,
-      )
-      .some(({ host }) => links.reaches(host, damaged.host) && links.reaches(damaged.host, host));
-    const hasRestarted = machines
-      .filter(({ disk }) => disk === damaged.disk)
-      .flatMap(processesOn)
-      .some((one) => !this.#lastProcesses.includes(one));
-    this.#risk ??= riskOfHiddenDamage(damaged, store, { hasRestarted, canAskAnother });
+  /** Brings the world's ledger up to date. Without a backup store, nothing is damaged. */
+  #rulesOf(world: World): DamageRules | undefined {
+    if (world.store === null) return undefined;
+    observeDamage(world);
+    this.#rules ??= new DamageRules(this.#sceneOf(world, world.store));
+    return this.#rules;
   }
 
-  #report(sentence: string): void {
-    this.violations.push({ rule: 'S38', sentence, atMs: this.#world().time.nowMs() });
+  #sceneOf(world: World, store: SimulatedStore): DamageScene {
+    const { machines, damage } = world;
+    const damaged = () => machines.filter(({ disk }) => disk.data?.damage);
+    return {
+      store,
+      damage,
+      nowMs: () => world.time.nowMs(),
+      runningMembers: () => machines.flatMap((one) => memberOn(one) ?? []),
+      reachableVoters: () =>
+        servingMachines(world)
+          .filter((one) => machines.every((other) => areConnected(world, one, other)))
+          .flatMap((one) => memberOn(one) ?? []),
+      isCalm: () => !store.isFaulty && isHealthyAndReported(world),
+      isNamed: ({ name }) =>
+        expectedMachines(world)
+          .map(backupHealthOf)
+          .every((health) => health?.isDisputed || health?.damagedMembers?.includes(name)),
+      hasRestarted: () =>
+        damaged()
+          .flatMap(processesOn)
+          .some((one) => !this.#lastProcesses.includes(one)),
+      wasReverted: () => world.rollBackCount > 0,
+      accept: (risk) => void world.accept(risk),
+      report: (rule, sentence) => this.#report(rule, sentence),
+    };
+  }
+
+  #report(rule: Violation['rule'], sentence: string): void {
+    if (this.violations.some((one) => one.sentence === sentence)) return;
+    this.violations.push({ rule, sentence, atMs: this.#world().time.nowMs() });
   }
 }
 
@@ -98,8 +129,8 @@ function processesOn({ e2dProcess, etcd }: SimulatedMachine): readonly unknown[]
   return [e2dProcess, etcd];
 }
 
-function runningMembers({ machines, etcd }: World): readonly RaftMember[] {
-  return machines.flatMap(
-    ({ config }) => etcd.listenerAt(config.urls.clientAdvertise)?.member ?? [],
-  );
+function learningCopies({ machines }: World) {
+  return machines
+    .flatMap((one) => memberOn(one) ?? [])
+    .filter((member) => member.data.damage?.isCopy && !member.isVoter && differs(member));
 }

@@ -233,7 +233,7 @@ export function canRestore(world: World, copies: readonly ClusterId[] = []): boo
     ownSnapshots.length > 0 &&
     ownSnapshots.length + ofCopies.length === store.entries.length &&
     store.damagedSegments.size === 0 &&
-    !hasUnsettledDamage(store) &&
+    !hasUnsettledDamage(store, world.damage) &&
     !endsUnproved(store)
   );
 }

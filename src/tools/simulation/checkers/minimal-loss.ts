@@ -84,7 +84,7 @@ export class MinimalLossChecker implements Checker {
     const histories = currentClusters(world).map((id) =>
       writes.filter((one) => one.clusterId === id || this.#inherited.get(id)?.has(nameOf(one))),
     );
-    const hasDamagedValue = world.store !== null && hasUnsettledDamage(world.store);
+    const hasDamagedValue = world.store !== null && hasUnsettledDamage(world.store, world.damage);
     return { histories, sources: restorableSources(world), hasDamagedValue };
   }
 

@@ -32,6 +32,8 @@ export class RestoredStateChecker implements Checker {
     const logs = [...this.#seen].filter(({ clusterId }) => clusterId === keyspace.clusterId);
     // There are no logs for foreign clusters whose snapshots were planted in the backup store.
     if (logs.length === 0 || logs.some((data) => logReachesKeyspace(data, keyspace))) return;
+    // `DamagedMembersChecker` judges the whole history of a member that has skipped writes.
+    if (this.#world().damage.lacksWrites(keyspace)) return;
     const message = `${machine} chose keys that the cluster never had at revision ${keyspace.revision}`;
     this.violations.push({ rule: 'S4', sentence: message, atMs: this.#world().time.nowMs() });
   }

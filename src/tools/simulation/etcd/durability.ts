@@ -4,11 +4,17 @@ import { StateMachine } from './state-machine.ts';
 
 /**
  * Returns the state after applying a log up to its commit index, or after applying all its entries,
- * which a leader would commit.
+ * which a leader would commit. It has the damage of that member's database.
  */
-export function replayLog({ log, commit }: DataDir, part: 'committed' | 'whole'): StateMachine {
+export function replayLog(
+  { log, commit, damage }: Pick<DataDir, 'log' | 'commit' | 'damage'>,
+  part: 'committed' | 'whole',
+): StateMachine {
   const machine = new StateMachine();
-  for (const { command } of part === 'whole' ? log : log.slice(0, commit)) machine.apply(command);
+  for (const { command, index } of part === 'whole' ? log : log.slice(0, commit)) {
+    machine.apply(command);
+    if (index === damage?.index) machine.damage(damage);
+  }
   return machine;
 }
 

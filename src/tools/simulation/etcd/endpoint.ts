@@ -100,7 +100,11 @@ function maintenanceMethods({ call }: Calls) {
       ),
     compact: (_revision, options) => call(write({ kind: 'compact' }, done), options),
     metrics: () => Promise.reject(unsupported('metrics')),
-    wasSentDatabase: () => Promise.reject(unsupported('wasSentDatabase')),
+    wasSentDatabase: (options) =>
+      call(
+        local(({ isNew }) => isNew),
+        options,
+      ),
     isDefragmenting: () => Promise.reject(unsupported('isDefragmenting')),
     transfers: () => Promise.resolve(0),
     defragment: (options) => call(defragment, options),

@@ -1,10 +1,10 @@
 import type { SnapshotStream } from '../../../adapters/etcd/client/endpoint.ts';
 import { EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import { type DataDir, lastIndex } from './disk.ts';
+import { replayLog } from './durability.ts';
 import type { KeptHistory } from './key-history.ts';
 import { databaseOf, type Keyspace, withHash } from './keyspace.ts';
 import type { RaftMember } from './member.ts';
-import { StateMachine } from './state-machine.ts';
 import { writesIn } from './writes.ts';
 
 type AppliedLog = Pick<RaftMember, 'clusterId' | 'machine' | 'data' | 'applied'>;
@@ -27,11 +27,7 @@ function keyspaceOf(member: AppliedLog): Keyspace {
 
 /** Returns the keyspace of data on a disk, up to the last entry of its log, committed or not. */
 export function keyspaceOnDisk(data: DataDir): Keyspace {
-  const machine = new StateMachine();
-  for (const { command, index } of data.log) {
-    machine.apply(command);
-    if (index === data.damage?.index) machine.damage(data.damage);
-  }
+  const machine = replayLog(data, 'whole');
   return keyspaceOf({ clusterId: data.clusterId, machine, data, applied: lastIndex(data) });
 }
 

@@ -4,6 +4,7 @@ import type { EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import type { ClusterConfig } from './cluster-config.ts';
 import type { LogEntry } from './commands.ts';
 import { type DataDir, type EtcdDisk, lastIndex } from './disk.ts';
+import { replayLog } from './durability.ts';
 import type { SimulatedProcess } from './process.ts';
 import { type ApplyResult, StateMachine } from './state-machine.ts';
 
@@ -60,6 +61,8 @@ export class RaftMember {
   readonly clientUrl: string;
   readonly hasTls: boolean;
   readonly version: string;
+  /** True if this process has joined, and so gets the leader's database. */
+  readonly isNew: boolean;
   readonly machine = new StateMachine();
   role: 'follower' | 'candidate' | 'leader' = 'follower';
   leaderId: MemberId | null = null;
@@ -93,6 +96,7 @@ export class RaftMember {
     this.clientUrl = clientUrl;
     this.hasTls = hasTls;
     this.version = version;
+    this.isNew = lastIndex(data) === 0;
     this.#apply();
   }
 
@@ -110,6 +114,12 @@ export class RaftMember {
 
   get host(): string {
     return this.process.host;
+  }
+
+  /** The revision that an intact member has at this member's applied index. */
+  get trueRevision(): number {
+    if (!this.machine.hasSkippedWrites) return this.machine.revision;
+    return replayLog({ log: this.data.log, commit: this.applied }, 'committed').revision;
   }
 
   /** Returns whether a disk write succeeds, and stops the process if it fails. */

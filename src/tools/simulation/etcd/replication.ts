@@ -158,6 +158,9 @@ function persist(net: RaftNetwork, peer: RaftMember, message: AppendMessage): vo
   const common = Math.min(upTo, commonIndex(leader.data, peer.data));
   // Rejected as out of order. The next heartbeat stops a member that has lost entries.
   if (common < match) return void onAppendLost(net, peer, message);
+  // A new member gets the leader's database, as in etcd once the log has been compacted.
+  if (lastIndex(peer.data) === 0 && leader.data.damage)
+    peer.data.damage = { ...leader.data.damage, isCopy: true };
   if (common < upTo && !overwrite(peer, leader.data.log.slice(common, upTo))) {
     return void onAppendLost(net, peer, message);
   }

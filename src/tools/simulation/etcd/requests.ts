@@ -70,8 +70,8 @@ export function write<T>(
       command,
       done: (outcome) => {
         if (outcome instanceof EtcdError) return void reply(outcome);
-        const { written, revision } = outcome;
-        reply({ value: answer(member, outcome), written, revision });
+        const { written } = outcome;
+        reply({ value: answer(member, outcome), written, revision: member.trueRevision });
       },
     });
   };

@@ -10,7 +10,7 @@ import type {
 import { EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import { ClusterConfig } from './cluster-config.ts';
 import type { Command } from './commands.ts';
-import { type Damage, damageMark } from './damage.ts';
+import { type Damage, damageMark, isClientWrite } from './damage.ts';
 import { DatabaseSize, growsDatabase, noSpace } from './database-size.ts';
 import { KeyHistory } from './key-history.ts';
 import type { Keyspace, StoredValue } from './keyspace.ts';
@@ -43,6 +43,8 @@ export class StateMachine {
   /** The members that have reported a full database. */
   readonly alarms = new Set<MemberId>();
   revision = 1;
+  hasSkippedWrites = false;
+  #writesToSkip = 0;
   readonly #keys = new Map<string, StoredValue>();
 
   get keys(): ReadonlyMap<string, StoredValue> {
@@ -63,8 +65,13 @@ export class StateMachine {
       .map(([key, { value }]) => ({ key: Buffer.from(key), bytes: key.length + value.length }));
   }
 
-  /** Changes a current value without a new revision. Reads, watches and snapshots all show it. */
-  damage({ key }: Damage): void {
+  /** Makes no revision of its own. Reads, watches and snapshots all show the damage. */
+  damage(damage: Damage): void {
+    if (damage.kind === 'skipped') this.#writesToSkip = damage.count;
+    else this.#damageValue(damage.key);
+  }
+
+  #damageValue(key: string): void {
     const stored = this.#keys.get(key);
     if (stored === undefined) return;
     const damaged = { ...stored, value: stored.value + damageMark };
@@ -76,6 +83,11 @@ export class StateMachine {
   apply(command: Command): ApplyResult | EtcdError {
     if (this.alarms.size > 0 && growsDatabase(command)) return noSpace();
     this.size.apply(command);
+    if (this.#writesToSkip > 0 && isClientWrite(command)) {
+      this.#writesToSkip -= 1;
+      this.hasSkippedWrites = true;
+      return this.#result();
+    }
     switch (command.kind) {
       case 'noop':
       case 'flood':

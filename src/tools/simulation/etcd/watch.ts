@@ -2,7 +2,7 @@ import type { WatchOptions } from '../../../adapters/etcd/client/endpoint.ts';
 import { EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import type { WatchResponse } from '../../../adapters/etcd/client/watch-messages.ts';
 import type { RaftMember } from './member.ts';
-import { local, type RequestHandler, type RequestOptions } from './requests.ts';
+import { localVoterOnly, type RequestHandler, type RequestOptions } from './requests.ts';
 
 type Call = <T>(handler: RequestHandler<T>, options: RequestOptions) => Promise<T>;
 
@@ -16,7 +16,7 @@ const keepAliveMs = 20_000;
 
 /** Watches keys. A caller that does not ask for the next answer lags, like a slow reader. */
 export async function watch(call: Call, { from, prefix, signal }: WatchOptions) {
-  const startWatch = local((member) => ({ member, revision: member.machine.revision }));
+  const startWatch = localVoterOnly((member) => ({ member, revision: member.machine.revision }));
   const { member, revision } = await call(startWatch, { signal });
   const options = { signal, timeoutMs, ...(prefix === undefined && { keepAliveMs }) };
   async function* answers(): AsyncGenerator<WatchResponse> {

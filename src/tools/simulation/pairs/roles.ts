@@ -47,6 +47,8 @@ export const nodeRoles: Readonly<Record<FaultKind, Role | null>> = {
   // Disks
   'machines-cloned': { turn: 'first-start', needsPeers: true },
   'value-damaged': { turn: 'stored-value' },
+  'writes-skipped': { turn: 'stored-value' },
+  'members-damaged': { turn: 'stored-value', needsPeers: true },
   'disk-slow': { turn: 'impairment' },
   'disk-old': {
     turn: 'one-rollback',
@@ -107,6 +109,9 @@ export const nodeRoles: Readonly<Record<FaultKind, Role | null>> = {
   'operator-hurry': { turn: 'outage' },
   'wrong-size': { turn: 'outage' },
   'operator-approve': { turn: 'after-loss', hasStruck: accepted('approve') },
+  // These are pairs already.
+  'damage-in-gap': null,
+  'damage-copied': null,
   // The network
   'message-loss': null,
   'message-delay': null,
@@ -157,6 +162,8 @@ export const nodeRoles: Readonly<Record<FaultKind, Role | null>> = {
 export const backupRoles: Readonly<Record<BackupFaultKind, Omit<Role, 'hasStruck'> | null>> = {
   // Disks
   'value-damaged': { turn: 'stored-value' },
+  'writes-skipped': { turn: 'stored-value' },
+  'members-damaged': { turn: 'stored-value', needsPeers: true },
   'member-lost': { turn: 'one-loss', needsPeers: true },
   'rolled-back': { turn: 'outage', leadMs: 200 },
   'same-revision': { turn: 'outage', leadMs: 200 },
@@ -177,6 +184,8 @@ export const backupRoles: Readonly<Record<BackupFaultKind, Omit<Role, 'hasStruck
   'backup-stopped': { turn: 'impairment' },
   restored: { turn: 'outage', leadMs: 200 },
   'restored-with-bump': { turn: 'outage', leadMs: 200 },
+  // This is a pair already.
+  'damage-in-gap': null,
   // Processes and the network
   'members-killed': null,
   'members-frozen': null,

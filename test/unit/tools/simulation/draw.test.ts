@@ -93,6 +93,8 @@ describe('the scenario generated from a seed', () => {
   test.each([
     ['image-replaced', 0.12],
     ['value-damaged', 0.09],
+    ['writes-skipped', 0.03],
+    ['damage-copied', 0.02],
   ])('has %s in some seeds, which changes nothing else about them', (added, share) => {
     const isAdded = ({ kind }: Fault) => kind === added;
     const affected = scenarios.filter((scenario) => scenario.faults.some(isAdded));

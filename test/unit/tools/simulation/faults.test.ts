@@ -11,6 +11,7 @@ import { imageVersions } from '../../../../src/tools/simulation/images/etcd-imag
 import { neighbourKinds } from '../../../../src/tools/simulation/neighbour-faults.ts';
 import { persistentFaultKinds } from '../../../../src/tools/simulation/persistent-faults.ts';
 import { requestFaultKinds } from '../../../../src/tools/simulation/request-faults.ts';
+import { damageKinds } from '../../../../src/tools/simulation/silent-damage.ts';
 import type { World } from '../../../../src/tools/simulation/world.ts';
 import {
   emptyWorld,
@@ -55,7 +56,7 @@ const testedSeparately: readonly FaultKind[] = [
   'database-damaged',
   'members-adopted',
   'image-replaced',
-  'value-damaged',
+  ...damageKinds,
 ];
 const lasting = faultKinds.filter(
   (kind) => ![...instant, ...irreversible, ...testedSeparately].includes(kind),

@@ -4,11 +4,15 @@ import { followControl } from '../../../../src/cluster/control-files/follow-cont
 import { changeLogWritersIn } from '../../../../src/tools/simulation/change-faults.ts';
 import {
   accusedMember,
-  DamagedMembersChecker,
-} from '../../../../src/tools/simulation/checkers/damaged-members.ts';
+  claimsRevert,
+} from '../../../../src/tools/simulation/checkers/damage-rules.ts';
+import { DamagedMembersChecker } from '../../../../src/tools/simulation/checkers/damaged-members.ts';
 import { damagedSnapshots } from '../../../../src/tools/simulation/checkers/hidden-damage.ts';
+import { memberOn } from '../../../../src/tools/simulation/damage-faults.ts';
+import { differs } from '../../../../src/tools/simulation/damage-ledger.ts';
 import { keyspaceOnDisk } from '../../../../src/tools/simulation/etcd/keyspace-stream.ts';
-import { statusOf } from '../../../../src/tools/simulation/status-of.ts';
+import { repairDamage } from '../../../../src/tools/simulation/operator/repair-damage.ts';
+import { backupHealthOf, statusOf } from '../../../../src/tools/simulation/status-of.ts';
 import { clientOf, memberIdOf, resultOf, storeOf } from './checkers/run-world.ts';
 import { historyWorld } from './history-world.ts';
 
@@ -57,7 +61,7 @@ test('S38: the backup continues without a damaged writer, which every node names
     (key) => accusedMember({ kind: 'objectCreated', key, lineage: '' }) ?? [],
   );
   expect(accused).toEqual([memberIdOf(damaged)]);
-  expect([damagedSnapshots(storeOf(world)), world.removals]).toEqual([[], []]);
+  expect([damagedSnapshots(storeOf(world), world.damage), world.removals]).toEqual([[], []]);
   expect([await loseDisks(), said()]).toEqual([{ balance: '1000', later: '1' }, []]);
 });
 
@@ -103,4 +107,57 @@ test('S38: damage to an idle node long after a restart is not taken for a rollba
   strike('value-damaged');
   await save();
   expect(await loseDisks()).toBeNull();
+});
+
+/** The strengths that pick the leader, and a changed value or one skipped write. */
+const [leaderValue, leaderSkips] = [0.6001, 0.6121];
+
+test.each([
+  ['a changed value', leaderValue],
+  ['skipped writes', leaderSkips],
+])('S38: a new member does not keep the copy of a leader with %s', async (_, strength) => {
+  const { run, put, strike, until } = await historyWorld({ size: 3 });
+  const { world } = run;
+  const members = () => world.machines.flatMap((one) => memberOn(one) ?? []);
+  const follower = members().find(({ isLeader }) => !isLeader) ?? expect.unreachable();
+  await put({ balance: '1000' }, 3_000);
+  // The writer stays with the first leader, so the backup does not follow the damaged one.
+  const leader = world.machines.find((one) => memberOn(one)?.isLeader) ?? expect.unreachable();
+  await resultOf(run, clientOf(world, leader).moveLeader(follower.id), 1_000);
+  const loseDisk = strike('damage-copied', strength);
+  await put({ a: '1', b: '2' }, 1_100);
+  expect(members().filter(differs)).toEqual([follower]);
+  const oldIds = members().map(({ id }) => id);
+  loseDisk();
+  await until(() => members().some(({ id, isVoter }) => isVoter && !oldIds.includes(id)));
+  // Skipped writes show without a read, so leadership may have moved before the join.
+  const discarded = world.machines.flatMap(({ disk }) => disk.aside);
+  if (strength === leaderValue)
+    expect(discarded).toMatchObject([{ data: { damage: { isCopy: true } } }]);
+  expect(members().filter(differs)).toEqual([follower]);
+  await until(() =>
+    world.machines.every((one) => backupHealthOf(one)?.damagedMembers?.join() === follower.name),
+  );
+});
+
+test('S28, S38: an operator ends a dispute after the writer has skipped writes', async () => {
+  const { run, put, strike, until, loseDisks, said } = await historyWorld({ size: 3 });
+  const { world } = run;
+  strike('writes-skipped', 0.201);
+  await put({ skipped: '1', later: '2' });
+  await until(() => world.machines.every((one) => backupHealthOf(one)?.isDisputed));
+  const repair = await repairDamage(world, () => undefined);
+  expect(repair?.violations).toEqual([]);
+  expect(repair?.log.at(-1)).toContain('--accept');
+  expect([await loseDisks(), said()]).toEqual([{ skipped: '1', later: '2' }, []]);
+});
+
+test('the checker knows the words with which e2d reports a revert', async () => {
+  const { run, put, copyMachines, status } = await historyWorld();
+  const revert = copyMachines();
+  await put({ undone: '1', too: '2' });
+  expect(claimsRevert(JSON.stringify(status()?.warnings))).toBe(false);
+  await revert();
+  await run.pass(20_000);
+  expect(claimsRevert(JSON.stringify(status()?.warnings))).toBe(true);
 });

@@ -47,8 +47,11 @@ export class CatchUpChecker implements BackupChecker {
     }
     const { history } = original.cluster;
     const keyspace = await restore(plan, backup, this.#world);
-    const isOwn = keyspace !== null && history.has(keyspace);
-    if (isOwn && keyspace.revision === history.revision) return true;
+    // `DamagedMembersChecker` judges whether it may be the history of a damaged member.
+    const own = this.#world
+      .historiesOf(original.cluster)
+      .filter((one) => keyspace !== null && one.has(keyspace));
+    if (own.some(({ revision }) => revision === keyspace?.revision)) return true;
     const writer = isE2dEntry(plan.entry) && lineages.get(plan.entry.record.lineage);
     if (lineage === null && writer && writer.site === hiddenClone) {
       knownRisks.add('unnoticed-clone');
@@ -56,7 +59,7 @@ export class CatchUpChecker implements BackupChecker {
     }
     const restored = `restores revision ${keyspace?.revision} from ${plan.entry.id}`;
     const problem = `${restored}, and not the cluster's keys at revision ${history.revision}`;
-    if (lineage !== null && (isOwn || keyspace === null)) return fail('liveness', problem);
+    if (lineage !== null && (own.length > 0 || keyspace === null)) return fail('liveness', problem);
     return fail(mayAsk ? 'S33' : 'S26', problem);
   }
 }

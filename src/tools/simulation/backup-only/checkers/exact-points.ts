@@ -7,7 +7,7 @@ import { textOf } from '../../../../base/errors/e2d-error.ts';
 import type { BackupReader } from '../../../../cluster/backup/listing/backup-reader.ts';
 import type { Keyspace } from '../../etcd/keyspace.ts';
 import { SeededRandom } from '../../seeded-random.ts';
-import type { Cluster } from '../cluster.ts';
+import type { TrueHistory } from '../history.ts';
 import { openBackup, requesterOf, restore } from '../stored-backup.ts';
 import { type BackupWorld, observeEveryMs } from '../world.ts';
 import type { BackupChecker, Report } from './backup-checker.ts';
@@ -74,7 +74,7 @@ export class ExactPointsChecker implements BackupChecker {
     this.restoredCount += 1;
     const truth = this.#world.lineages.get(lineage);
     const sources = [...(truth?.clusters ?? [])].filter((one) =>
-      this.#hadThen(one, point, keyspace),
+      this.#world.historiesOf(one).some((history) => this.#hadThen(history, point, keyspace)),
     );
     const atMs =
       point.kind === 'time' ? point.timeMs - this.#world.epochMs : Number.POSITIVE_INFINITY;
@@ -89,7 +89,7 @@ export class ExactPointsChecker implements BackupChecker {
     this.#report('S26', `${request} restores ${result}`);
   }
 
-  #hadThen({ history }: Cluster, point: PointInTime, keyspace: Keyspace): boolean {
+  #hadThen(history: TrueHistory, point: PointInTime, keyspace: Keyspace): boolean {
     if (point.kind === 'revision' && point.revision !== keyspace.revision) return false;
     const state = history.states.get(keyspace.revision);
     if (state === undefined || !history.has(keyspace)) return false;

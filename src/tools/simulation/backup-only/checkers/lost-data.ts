@@ -33,7 +33,7 @@ export class LostDataChecker implements BackupChecker {
   onStoreChange({ kind, key }: StoreChange): void {
     const { store, original, isShared, damage } = this.#world;
     const body = store.objects.get(key);
-    if (kind !== 'objectCreated' || body?.kind !== 'record' || isShared || damage !== null) return;
+    if (kind !== 'objectCreated' || body?.kind !== 'record' || isShared || damage.exists) return;
     const isHarmless = original.replacements.every(({ origin }) => origin === 'bumped export');
     if (isHarmless && body.record.dataLoss)
       this.#report('S40', `${body.record.id} reports a loss, although etcd has kept its data`);

@@ -38,7 +38,8 @@ export class OneHistoryChecker implements BackupChecker {
         this.#report('S22', `lineage ${name} backs up the cluster behind the wrong endpoint`);
       }
       for (const cluster of clusters) cluster.observe();
-      if ([...clusters].some(({ history }) => this.#hasAllOf(name, history))) continue;
+      const histories = [...clusters].flatMap((one) => this.#world.historiesOf(one));
+      if (histories.some((history) => this.#hasAllOf(name, history))) continue;
       this.#report('S26', `lineage ${name} mixes two histories`);
     }
   }
@@ -49,7 +50,9 @@ export class OneHistoryChecker implements BackupChecker {
       const data = store.objects.get(dataKey(id));
       return record.lineage !== lineage || data?.kind !== 'data' || history.has(data.keyspace);
     });
-    const wasReplaced = (this.#world.lineages.get(lineage)?.clusters.size ?? 0) > 1;
+    const clusters = [...(this.#world.lineages.get(lineage)?.clusters ?? [])];
+    // A member that has skipped writes has a second history within one cluster.
+    const wasReplaced = clusters.flatMap((one) => this.#world.historiesOf(one)).length > 1;
     const unproved = wasReplaced ? unprovedSegments(store) : new Set();
     const hasChanges = store.segments
       .filter(([key]) => !unproved.has(key))

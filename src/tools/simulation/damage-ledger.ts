@@ -1,0 +1,111 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { StoredRevision } from '../../../machines/backup/change-log-segments.ts';
+import type { MemberId } from '../../../machines/facts.ts';
+import { eventsText, TrueHistory } from './backup-only/history.ts';
+import { damageMark, hasDamagedValue } from './etcd/damage.ts';
+import type { DataDir } from './etcd/disk.ts';
+import type { Keyspace } from './etcd/keyspace.ts';
+import type { RaftMember } from './etcd/member.ts';
+
+/** One log, applied with and without the writes that its member has skipped. */
+interface Fork {
+  readonly intact: TrueHistory;
+  readonly skipping: TrueHistory;
+  applied: number;
+}
+
+/** Tells whether a member's keys or revisions are wrong now. A new value replaces a damaged one. */
+export function differs({ data: { damage }, machine }: RaftMember): boolean {
+  if (damage?.kind !== 'value') return machine.hasSkippedWrites;
+  return machine.keys.get(damage.key)?.value.endsWith(damageMark) ?? false;
+}
+
+/** The truth about the silent damage in one world, also after its disks are lost. */
+export class DamageLedger {
+  /** An operator has chosen damaged data, which makes it the cluster's own. */
+  wasChosen = false;
+  /** A snapshot or a change log has had damaged data. */
+  wasStored = false;
+  readonly #damaged = new Set<DataDir>();
+  readonly #forks = new Map<DataDir, Fork>();
+
+  get exists(): boolean {
+    return this.#damaged.size > 0;
+  }
+
+  /** True if two members have had the same damage, so that each confirms the other. */
+  get hasTwins(): boolean {
+    const formOf = ({ damage }: DataDir) =>
+      damage?.kind === 'value' ? damage.key : [damage?.index, damage?.count];
+    return [...this.#damaged].some((one, _, all) =>
+      all.some(
+        (twin) => twin.memberId !== one.memberId && isDeepStrictEqual(formOf(one), formOf(twin)),
+      ),
+    );
+  }
+
+  /** Must be called frequently, with the data on all disks. */
+  observe(dataDirs: readonly DataDir[], nowMs: number): void {
+    for (const data of dataDirs) if (data.damage) this.#damaged.add(data);
+    for (const data of this.#damaged) {
+      if (data.damage?.kind !== 'skipped') continue;
+      const newHistory = () => new TrueHistory(null, nowMs);
+      const fork = this.#forks.get(data) ?? {
+        intact: newHistory(),
+        skipping: newHistory(),
+        applied: 0,
+      };
+      for (const { command, index } of data.log.slice(fork.applied, data.commit)) {
+        fork.intact.apply(command, nowMs);
+        fork.skipping.apply(command, nowMs);
+        if (index === data.damage.index) fork.skipping.damage(data.damage);
+        fork.applied = index;
+      }
+      this.#forks.set(data, fork);
+    }
+  }
+
+  hasHit(memberId: MemberId): boolean {
+    return [...this.#damaged].some((data) => data.memberId === memberId);
+  }
+
+  skippingHistories(dataDirs: readonly DataDir[]): readonly TrueHistory[] {
+    return dataDirs.flatMap((data) => this.#forks.get(data)?.skipping ?? []);
+  }
+
+  /** Tells whether only a member that has skipped writes ever had these keys. */
+  lacksWrites(keyspace: Keyspace): boolean {
+    return [...this.#forks].some(
+      ([{ clusterId }, { intact, skipping }]) =>
+        clusterId === keyspace.clusterId && skipping.has(keyspace) && !intact.has(keyspace),
+    );
+  }
+
+  isIn(keyspace: Keyspace): boolean {
+    return hasDamagedValue(keyspace) || this.lacksWrites(keyspace);
+  }
+
+  /** Returns the first revision at which this member's database is wrong, or will be. */
+  firstWrongRevision({ data, machine }: Pick<RaftMember, 'data' | 'machine'>): number {
+    if (data.damage?.kind === 'value') return machine.keys.get(data.damage.key)?.modRevision ?? 0;
+    const fork = this.#forks.get(data);
+    return fork === undefined ? 0 : forkRevision(fork);
+  }
+
+  /** Tells whether this is the first wrong change of a damaged member. */
+  beginsWith({ revision, events }: StoredRevision): boolean {
+    const isMarked = (one: (typeof events)[number]) =>
+      one.kind === 'put' && Buffer.from(one.value).toString().endsWith(damageMark);
+    const isFork = (fork: Fork) =>
+      revision === forkRevision(fork) &&
+      fork.skipping.states.get(revision)?.events === eventsText(events);
+    return events.some(isMarked) || [...this.#forks.values()].some(isFork);
+  }
+}
+
+function forkRevision({ intact, skipping }: Fork): number {
+  const [first] = [...skipping.states].find(
+    ([revision, { keys }]) => intact.states.get(revision)?.keys !== keys,
+  ) ?? [skipping.revision + 1];
+  return first;
+}
