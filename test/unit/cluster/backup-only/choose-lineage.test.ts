@@ -50,7 +50,7 @@ describe('S26: a new process', () => {
     const { store } = await backedUp();
     const start = (cluster = {}) => lineageToContinue(null, candidateFor(store, cluster), evidence);
     expect(await start()).toEqual(evidence);
-    expect(await start({ revision: 19 })).toMatchObject(doubt('reverted'));
+    expect(await start({ revision: 19 })).toMatchObject(doubt('etcd is behind it'));
   });
 
   test('never continues a lineage that was not handed over', async () => {
