@@ -74,7 +74,10 @@ test('S38: one damaged member of three never spoils the backup', async () => {
   const { cluster, shelf, written, write, reportWith, loseAllDisks } = await backedUpCluster(3);
   const expectNamed = async ({ name }: TestNode) => {
     for (const node of cluster.nodes) {
-      const report = await reportWith(node, (health) => health.damagedMembers?.join() === name);
+      const report = await reportWith(
+        node,
+        (health) => health.damagedMembers?.join() === name && !health.isDamageProvisional,
+      );
       expect(report.verdicts?.backup?.state).toBe('unhealthy');
       expect(report.warnings.join()).toContain(`e2d node replace ${name}`);
       expect(report.warnings.join()).not.toContain('was reverted');
@@ -99,19 +102,13 @@ test('S38: one damaged member of three never spoils the backup', async () => {
   expect(await succeeds(follower, 'snapshot', 'save', '--output', copy)).toContain('is damaged');
   expect(await valuesIn(copy)).toEqual([correct]);
 
-  const warning = await succeeds(leader, 'snapshot', 'save', '--to', url);
-  expect(warning).toContain('most members contradict the earlier backup');
-  expect(warning).toContain('Add --snapshot-backup-url');
-  expect(warning).not.toContain('node replace');
-  const inSecondStore = (...args: string[]) =>
-    callE2d('snapshot', ...args, '--snapshot-backup-url', url);
+  // That first snapshot was compared with the other members, and came from one of them.
   const file = join(cluster.directory, 'export.db');
-  const exportLatest = () =>
-    inSecondStore('get', 'latest', '--output', file, '--data-dir', cluster.directory);
-  expect((await exportLatest()).err).toContain('the backup is disputed');
-  const accepted = await inSecondStore('verify', '--accept', acceptedIn(warning));
-  expect(accepted.exit, warning + accepted.err).toBe(0);
-  expect(await exportLatest()).toMatchObject({ exit: 0 });
+  const exported = await callE2d(
+    ...['snapshot', 'get', 'latest', '--snapshot-backup-url', url],
+    ...['--output', file, '--data-dir', cluster.directory],
+  );
+  expect(exported.exit, exported.err).toBe(0);
   expect(await valuesIn(file)).toEqual([correct]);
 
   await succeeds(leader, 'node', 'replace', `${follower.name}`, '--yes', '--wait');
@@ -150,7 +147,7 @@ test('S38: one damaged member of three never spoils the backup', async () => {
   await cluster.isHealthy();
   for (const node of cluster.nodes) expect(await keysOn(node)).toEqual(written);
 
-  // With one member unreachable, there is no majority until it returns.
+  // With one member unreachable, only one is intact, so no replacement is advised yet.
   await write('after the restore');
   // S36: the verified restore hashed no member. etcd 3.4 has no compaction check to rely on.
   const logs = cluster.nodes.map(({ log }, index) => log.slice(logged[index])).join();
@@ -158,12 +155,14 @@ test('S38: one damaged member of three never spoils the backup', async () => {
   const [damaged, unreachable] = [await cluster.leader(), await cluster.follower()];
   await damageValue(damaged.dataDir, correct, wrong);
   unreachable.freeze();
-  expect(await succeeds(damaged, 'snapshot', 'save')).toContain('the backup is disputed');
-  await reportWith(damaged, (health) => health.isDisputed);
-  await write('during the dispute');
+  const saved = await succeeds(damaged, 'snapshot', 'save');
+  const doubtful = await reportWith(damaged, (health) => health.isDamageProvisional);
+  expect(doubtful.verdicts?.backup?.state).toBe('unhealthy');
+  expect(saved + doubtful.warnings.join()).not.toMatch(/node replace|disputed/);
+  await write('while it is in doubt');
   unreachable.thaw();
   await expectNamed(damaged);
-  await write('after the dispute');
+  await write('after the return');
   await loseAllDisks();
   await cluster.isHealthy();
   expect(await keysOn(damaged)).toEqual(written);
@@ -194,7 +193,7 @@ test('S28, S38: damage on a single node starts a dispute, which an operator ends
   );
   await write('after the check');
   await followSteps(stepsAfter('If the earlier backup is correct', stdout));
-  expect((await node.report()).warnings.join()).not.toMatch(/S38|rolled back/);
+  expect((await node.report()).warnings.join()).not.toMatch(/S38|was reverted/);
   expect(await keysOn(node)).toEqual(written);
   await write('after the repair');
 
