@@ -4,6 +4,7 @@ import type { RuleId } from '../../../../machines/rules.ts';
 import { parseClusterRecord } from '../../../adapters/etcd/e2d-keys/cluster-record.ts';
 import { clusterRecordKey } from '../../../adapters/etcd/e2d-keys/keys.ts';
 import type { ConfigChangeEvent } from '../etcd/events.ts';
+import type { SimulatedMachine } from '../simulated-machine.ts';
 import type { ClusterSettings, World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 import { wereKeysDeleted } from './deleted-keys.ts';
@@ -101,6 +102,10 @@ export class MembershipChecker implements Checker {
   #checkLearnerRemoval(event: ConfigChangeEvent): void {
     const { memberId, atMs } = event;
     if (this.#isRequested(event)) return;
+    // S38: a copy of a damaged member is discarded at once.
+    const isCopy = ({ disk: { kept } }: SimulatedMachine) =>
+      kept?.memberId === memberId && kept.damage?.isCopy;
+    if (this.#world().machines.some(isCopy)) return;
     const elapsedMs = atMs - (this.#addedAtMs.get(memberId) ?? Number.NEGATIVE_INFINITY);
     if (!this.#hasItsData(event) || elapsedMs >= this.#config.learnerTimeoutMs * tolerance) return;
     this.#reportViolation(

@@ -164,7 +164,7 @@ export class EtcdModel {
   durable(clusterId: ClusterId): ReadonlyMap<string, string> {
     const log = this.electable(clusterId);
     if (log === null) return new Map();
-    const { keys } = replayLog(log, 'whole');
+    const { keys } = replayLog({ log: log.log, commit: log.commit }, 'whole');
     return new Map([...keys].map(([key, { value }]) => [key, value]));
   }
 
