@@ -101,7 +101,7 @@ export function choicesFor(situation: Situation, dispute: OpenDispute | null): r
   const write = e2dCommand('snapshot', 'restore-keys', ...at, ...keysToWrite);
   const steps = [
     ...stepsToKeep(only, situation),
-    '# Leave out any key that clients have deleted or changed on purpose.',
+    '# This deletes no key. Leave out any that clients have deleted or changed on purpose.',
     write,
     ...accept,
   ];
