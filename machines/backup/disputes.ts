@@ -46,12 +46,12 @@ export type Judgement =
   /** The open dispute continues, or has ended in favor of its later history. */
   | { readonly kind: 'disputed' | 'settled' };
 
-type NewHistory = Omit<Contradiction, 'snapshotId'>;
+export type NewHistory = Omit<Contradiction, 'snapshotId'>;
 
 export function judgeMembers(evidence: Evidence): Judgement {
-  const { voters, measurements, lowerIds, isUnconfirmed, dispute } = evidence;
-  const intact = measurements.filter(({ finding }) => finding === 'intact');
-  const differing = measurements.filter((one) => !intact.includes(one));
+  const { voters, measurements, lowerIds, damagedIds = [], dispute } = evidence;
+  const intact = measurements.filter(isIntact);
+  const differing = measurements.filter((one) => !isIntact(one));
   // A malformed database is no history that could be the right one.
   const rivals = differing.filter(({ finding }) => finding !== 'malformed');
   const hasMajority = isMajority(rivals, voters);
@@ -63,14 +63,62 @@ export function judgeMembers(evidence: Evidence): Judgement {
     return endOfDispute(evidence, dispute) ?? (needsSource ? newDispute : { kind: 'disputed' });
   }
   if (differing.length === 0) return { kind: 'intact' };
-  if (intact.length === 0) return { ...contradicted, ...judgeRevert(evidence) };
+  if (intact.length === 0) {
+    const revert = judgeRevert(evidence);
+    return { ...contradicted, ...revert, ...(revert.isDisputed && missingAnswers(evidence)) };
+  }
+  const followsLower = intact.some(({ memberId }) => lowerIds.includes(memberId));
+  if (hasMajority || (followsLower && rivals.length > 0)) return newDispute;
   // A member that an earlier history has condemned casts no doubt on this one.
-  const hasNewRival = rivals.some(({ memberId }) => !evidence.damagedIds?.includes(memberId));
-  const mayHaveFollowedDamage =
-    intact.some(({ memberId }) => lowerIds.includes(memberId)) ||
-    (isUnconfirmed && hasNewRival && intact.filter(({ mayBeCopy }) => !mayBeCopy).length < 2);
-  if (hasMajority || (rivals.length > 0 && mayHaveFollowedDamage)) return newDispute;
+  const hasNewRival = rivals.some(({ memberId }) => !damagedIds.includes(memberId));
+  if (evidence.isUnconfirmed && hasNewRival && !confirmsHistory(evidence))
+    return { ...newDispute, ...missingAnswers(evidence) };
   return { kind: 'damaged', memberIds: idsOf(differing), isProvisional: intact.length === 1 };
+}
+
+/**
+ * Judges a snapshot that the backup cannot vouch for. Its member is the first measurement, and the
+ * others are compared with it.
+ */
+export function judgeUnvouched(
+  evidence: Evidence,
+): 'confirmed' | 'unconfirmed' | 'outvoted' | NewHistory {
+  if (majorityAgainst(evidence).length > 0) return 'outvoted';
+  const judgement = judgeMembers({ ...evidence, isUnconfirmed: true });
+  if (judgement.kind === 'contradicted') return recordOf(judgement);
+  if (confirmsHistory(evidence)) return 'confirmed';
+  if (!evidence.damagedIds?.includes(evidence.measurements[0]?.memberId ?? ''))
+    return 'unconfirmed';
+  return { hasMajority: false, isRevert: false, isDisputed: true, ...missingAnswers(evidence) };
+}
+
+/** Tells whether two members that are no known copies have a history, or all of several voters. */
+export function confirmsHistory({
+  voters,
+  measurements,
+}: Pick<Evidence, 'voters' | 'measurements'>): boolean {
+  const intact = measurements.filter(isIntact);
+  return hasTwoOriginals(intact) || intact.length >= Math.max(2, voters.length);
+}
+
+function hasTwoOriginals(measurements: readonly Measurement[]): boolean {
+  return measurements.filter(({ mayBeCopy }) => !mayBeCopy).length >= 2;
+}
+
+/** A lower revision can be overlooked later, so no answer ends a dispute that began with one. */
+function missingAnswers({ voters, measurements, lowerIds }: Evidence) {
+  const isMissing = measurements.length !== voters.length && lowerIds.length === 0;
+  return isMissing ? ({ awaitsAnswers: true } as const) : {};
+}
+
+/** Returns the part of a judgement that the first snapshot of the new history records. */
+export function recordOf({
+  hasMajority,
+  isRevert,
+  isDisputed,
+  awaitsAnswers,
+}: NewHistory): NewHistory {
+  return { hasMajority, isRevert, isDisputed, ...(awaitsAnswers && { awaitsAnswers }) };
 }
 
 /** No voter is intact. A dispute that only lacks answers is recorded as a possible revert. */
@@ -95,14 +143,16 @@ function judgeRevert(evidence: Evidence): Omit<NewHistory, 'hasMajority'> {
 /** Only a dispute that began with missing answers can end by itself, and only through those voters. */
 function endOfDispute(
   evidence: Evidence,
-  { voters, hasMajority, isRevert }: NonNullable<Evidence['dispute']>,
+  { voters, hasMajority, isRevert, awaitsAnswers }: NonNullable<Evidence['dispute']>,
 ): Judgement | null {
+  if (!awaitsAnswers) return null;
   const measurements = evidence.measurements.filter(({ memberId }) => voters.includes(memberId));
-  const intact = measurements.filter(({ finding }) => finding === 'intact');
+  const intact = measurements.filter(isIntact);
   const { lowerIds, damagedIds = [] } = evidence;
   // The others may have copied a damaged member, or share only its past.
   const areAllAlike = intact.length === voters.length && lowerIds.length + damagedIds.length === 0;
-  if (areAllAlike && voters.length > 1 && (isRevert || !hasMajority)) return { kind: 'settled' };
+  if (areAllAlike && hasTwoOriginals(intact) && (isRevert || !hasMajority))
+    return { kind: 'settled' };
   const sourceIds = hasMajority ? [] : majorityAgainst({ ...evidence, voters, measurements });
   if (sourceIds.length === 0) return null;
   return { kind: 'contradicted', sourceIds, hasMajority: true, isRevert: false, isDisputed: false };
@@ -112,7 +162,7 @@ function endOfDispute(
  * Returns a majority without known copies that has the same other keys, or nobody. That counts only
  * against a history which is no witness: a disputed one, or a snapshot that is not stored yet.
  */
-export function majorityAgainst({ voters, measurements, lowerIds }: Evidence): readonly MemberId[] {
+function majorityAgainst({ voters, measurements, lowerIds }: Evidence): readonly MemberId[] {
   const against = measurements.filter(
     ({ memberId, finding, mayBeCopy }) =>
       finding === 'differs' && !mayBeCopy && !lowerIds.includes(memberId),
@@ -124,6 +174,10 @@ export function majorityAgainst({ voters, measurements, lowerIds }: Evidence): r
 /** A single member is no majority, because it cannot confirm its own data. */
 function isMajority({ length }: readonly unknown[], voters: readonly MemberId[]): boolean {
   return length >= Math.max(2, quorumOf(voters.length));
+}
+
+export function isIntact({ finding }: Measurement): boolean {
+  return finding === 'intact';
 }
 
 export function idsOf(members: readonly { readonly memberId: MemberId }[]): readonly MemberId[] {

@@ -50,6 +50,8 @@ export interface Contradiction {
   readonly hasMajority: boolean;
   readonly isRevert: boolean;
   readonly isDisputed: boolean;
+  /** A voter could not be measured, and may still end the dispute. Otherwise an operator must. */
+  readonly awaitsAnswers?: true;
 }
 
 /** A cluster whose place another one has taken. */

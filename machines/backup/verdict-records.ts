@@ -74,8 +74,16 @@ export function settledDisputeKey(snapshotId: string): string {
   return `${settledDirectory}${snapshotId}`;
 }
 
+/** A second member has agreed with this snapshot's history since it was stored as unconfirmed. */
+export function confirmedHistoryKey(snapshotId: string): string {
+  return `e2d.verdicts/confirmed/${snapshotId}`;
+}
+
 export function withSettlement(entry: SnapshotEntry, markers: readonly string[]): SnapshotEntry {
-  if (entry.kind !== 'e2d' || !entry.record.contradiction?.isDisputed) return entry;
-  const wanted = settledDisputeKey(entry.record.contradiction.snapshotId);
-  return markers.includes(wanted) ? { ...entry, isSettled: true } : entry;
+  if (entry.kind !== 'e2d') return entry;
+  const { id, contradiction, isUnconfirmed } = entry.record;
+  const wanted = contradiction?.isDisputed
+    ? settledDisputeKey(contradiction.snapshotId)
+    : isUnconfirmed && confirmedHistoryKey(id);
+  return wanted && markers.includes(wanted) ? { ...entry, isSettled: true } : entry;
 }

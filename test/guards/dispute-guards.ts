@@ -183,8 +183,8 @@ export const disputeGuards: readonly Guard[] = [
     guard: 'a majority against the backup causes a dispute',
     prevents: 'A backup that has followed a damaged member condemns the intact ones.',
     file: 'machines/backup/disputes.ts',
-    find: 'hasMajority || (rivals',
-    without: 'false || (rivals',
+    find: 'hasMajority || (followsLower',
+    without: 'false || (followsLower',
     caughtBy: { file, test: 'the majority contradicts' },
   },
   {
@@ -332,5 +332,15 @@ export const disputeGuards: readonly Guard[] = [
       file: 'test/unit/machines/node/machine.test.ts',
       test: 'a learner waits for its comparison',
     },
+  },
+  {
+    id: 'S38-needs-operator',
+    rule: 'S38',
+    guard: 'only a dispute that began with missing answers ends by itself',
+    prevents: 'The copies of a damaged member end the dispute, and the intact one is condemned.',
+    file: 'machines/backup/disputes.ts',
+    find: 'if (!awaitsAnswers) return null;',
+    without: '',
+    caughtBy: { file, test: 'although their sign is overlooked' },
   },
 ];

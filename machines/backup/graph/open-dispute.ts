@@ -58,7 +58,8 @@ export function standingOf(entries: readonly SnapshotEntry[], name: LineageOrClu
   const lineage = lineageNamed(entries, name);
   const open = openDispute(entries, lineage);
   const voters = votersOf(open?.since.record.members ?? []).map(({ id }) => id);
-  const isUnconfirmed = snapshotsOf(entries, lineage)[0]?.record.isUnconfirmed === true;
+  const [newest] = snapshotsOf(entries, lineage);
+  const isUnconfirmed = newest?.record.isUnconfirmed === true && !newest.isSettled;
   return { dispute: open && { ...open, voters }, isUnconfirmed };
 }
 

@@ -1,4 +1,4 @@
-import { idsOf } from '../../../machines/backup/disputes.ts';
+import { idsOf, isIntact } from '../../../machines/backup/disputes.ts';
 import { snapshotsOf } from '../../../machines/backup/graph/graph.ts';
 import { type Dispute, openDispute } from '../../../machines/backup/graph/open-dispute.ts';
 import type { Member } from '../../../machines/facts.ts';
@@ -64,7 +64,8 @@ function sidesOf(voters: readonly Member[], { queried, backup }: Difference) {
     const view = queried.find(({ reached }) => reached?.status.memberId === member.id)?.view;
     const measured = backup?.examined.measurements.find(({ memberId }) => memberId === member.id);
     // A member that is behind the backup has no digest, so it is a side of its own.
-    const mark = backup ? measured && (measured.digest ?? member.id) : view?.hash;
+    const isLower = backup?.examined.lowerIds.includes(member.id);
+    const mark = backup ? measured && `${measured.digest ?? member.id} ${isLower}` : view?.hash;
     if (measured?.finding === 'malformed') malformed.push(member);
     else if (mark !== undefined && mark !== null)
       groups.set(mark, [...(groups.get(mark) ?? []), member]);
@@ -109,10 +110,6 @@ async function listKeys(
   const limit = isVerbose(invocation) || isOn('json', invocation) ? 1_000 : maxKeysToWrite;
   const query = { limit, withValues: isOn('values', invocation), signal };
   return { ...(await differingKeys(sources, query).finally(progress.end)), columns };
-}
-
-function isIntact({ finding }: { readonly finding: string }): boolean {
-  return finding === 'intact';
 }
 
 function choicesOf(

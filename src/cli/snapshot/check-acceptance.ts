@@ -1,4 +1,4 @@
-import { idsOf } from '../../../machines/backup/disputes.ts';
+import { idsOf, isIntact } from '../../../machines/backup/disputes.ts';
 import type { Dispute } from '../../../machines/backup/graph/open-dispute.ts';
 import type { Member } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/phrases.ts';
@@ -55,9 +55,13 @@ export async function requireAgreement(
 
 export function refuseDifferingMembers({
   measurements,
+  lowerIds,
   seat,
-}: Pick<Examined, 'measurements' | 'seat'>) {
-  const ids = idsOf(measurements.filter(({ finding }) => finding !== 'intact'));
+}: Pick<Examined, 'measurements' | 'lowerIds' | 'seat'>) {
+  const differing = idsOf(measurements.filter((one) => !isIntact(one)));
+  // A member may have that history, and also later writes that the others have skipped.
+  const higher = idsOf(measurements).filter((id) => lowerIds.length > 0 && !lowerIds.includes(id));
+  const ids = differing.length > 0 ? differing : higher;
   if (ids.length === 0) return;
   const names = namesOf(seat.voters.filter(({ id }) => ids.includes(id)));
   throw new E2dError(

@@ -1,4 +1,4 @@
-import { idsOf } from '../../../machines/backup/disputes.ts';
+import { idsOf, isIntact } from '../../../machines/backup/disputes.ts';
 import { loadingMs } from '../../../machines/database-time.ts';
 import {
   type BackupAnswer,
@@ -29,7 +29,7 @@ const timeoutMs = 2_000;
 
 type ComparisonResources = Pick<
   NodeResources,
-  'own' | 'endpoints' | 'clock' | 'etcd' | 'hasYetToCompare' | 'onHashing' | 'belonging'
+  'own' | 'endpoints' | 'clock' | 'etcd' | 'hasYetToCompare' | 'onHashing' | 'belonging' | 'voters'
 > & {
   readonly host: Pick<DiskHost, 'dispute'> & {
     readonly snapshots: Pick<SnapshotManager, 'examine'> | null;
@@ -145,7 +145,7 @@ async function runComparison(
 
 /** Returns null without a backup store, or if this node neither acts nor advises on the result. */
 async function askBackup(
-  { own, host, belonging }: ComparisonResources,
+  { own, host, belonging, voters }: ComparisonResources,
   {
     compared,
     probe,
@@ -156,16 +156,19 @@ async function askBackup(
   const { outvoted, majority } = sidesOf(compared.members);
   const isInMajority = majority.some(({ clientUrl }) => clientUrl === own.url);
   if (outvoted.length === 0 || (isInMajority && !probe.alarms.includes('corrupt'))) return null;
-  const request = { lineage: belonging.lineage, endpoint: own, signal };
+  const idsOfSide = (side: readonly MemberView[]) =>
+    voters.filter((one) => side.some(({ name }) => name === memberName(one))).map(({ id }) => id);
+  const ids = idsOfSide(outvoted);
+  // S36: the other members are read only if these two sides show something new.
+  const suspectIds = [...ids, ...idsOfSide(majority).slice(0, 1)];
+  const request = { lineage: belonging.lineage, endpoint: own, suspectIds, signal };
   const found = await host.snapshots.examine(request).catch(() => null);
-  if (found === null) return 'unknown';
-  const { judgement, measurements, dispute, seat } = found;
-  const ids = seat.voters.filter((one) => outvoted.some(({ name }) => name === memberName(one)));
+  if (found === null || ids.length < outvoted.length) return 'unknown';
+  const { judgement, measurements, dispute } = found;
   if (dispute) return 'disputed';
   if (judgement.kind === 'damaged' && !judgement.isProvisional)
-    return ids.every(({ id }) => judgement.memberIds.includes(id)) ? 'contradicts' : 'unknown';
-  const intact = measurements.filter(({ finding }) => finding === 'intact');
-  const agrees = ids.some(({ id }) => idsOf(intact).includes(id));
+    return ids.every((id) => judgement.memberIds.includes(id)) ? 'contradicts' : 'unknown';
+  const agrees = ids.some((id) => idsOf(measurements.filter(isIntact)).includes(id));
   return agrees && judgement.kind === 'contradicted' ? 'agrees' : 'unknown';
 }
 

@@ -1,25 +1,30 @@
 import {
+  confirmsHistory,
   type Evidence,
   idsOf,
+  isIntact,
   type Judgement,
   judgeMembers,
+  judgeUnvouched,
   type Measurement,
-  majorityAgainst,
+  type NewHistory,
 } from '../../../../machines/backup/disputes.ts';
 import { standingOf } from '../../../../machines/backup/graph/open-dispute.ts';
+import { confirmedHistoryKey } from '../../../../machines/backup/verdict-records.ts';
 import { loadingMs } from '../../../../machines/database-time.ts';
 import type { MemberId } from '../../../../machines/facts.ts';
 import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import { untilAborted } from '../../../adapters/object-stores/retry.ts';
-import { deadline, linkedTo } from '../../../base/clock/deadline.ts';
-import { textOf } from '../../../base/errors/e2d-error.ts';
+import { deadline } from '../../../base/clock/deadline.ts';
 import { contradicts, type Objection, readLineage } from '../digests/compare-history.ts';
 import type { KeyDigests } from '../digests/key-digests.ts';
 import type { StoredEnd } from '../digests/stored-end.ts';
+import { createSignedMarker } from '../listing/signed-markers.ts';
 import type { OpenSnapshots } from '../open-snapshots.ts';
 import { DamagedMemberError } from './damaged-member-error.ts';
 import {
+  copyOf,
   digestAtEnd,
   endOfKeys,
   findLowerMembers,
@@ -35,6 +40,7 @@ export const readLimitMs = (sizeBytes: number) => 20_000 + loadingMs(sizeBytes);
 
 /** A shorter outage of the intact members is not worth a dispute. */
 const lastResortAfterMs = 60_000;
+const storeTimeoutMs = 60_000;
 
 export interface ArbiterDeps extends MeasureDeps {
   /** Without it, the verdicts stay in memory. */
@@ -51,6 +57,8 @@ interface Inquiry extends Bounds {
   readonly known?: readonly Measurement[];
   readonly firstIds?: readonly MemberId[];
   readonly isEnough?: (measurements: readonly Measurement[]) => boolean;
+  /** Ends the reads. What they have shown by then still counts. */
+  readonly readUntil?: AbortSignal;
 }
 
 export interface Examination extends Evidence {
@@ -90,25 +98,43 @@ export class Arbiter {
   /** Compares the voters with the backup, and stores the verdicts. Null if it has no digest. */
   async examine(request: ExaminationRequest): Promise<Examination | null> {
     const { endpoint, suspectIds = [], signal } = request;
-    const [store, seat] = [await this.#deps.open?.(), await seatOf(endpoint, signal)];
-    if (store === undefined) return null;
-    const stored = await readLineage(store, request.lineage ?? seat, signal);
+    const { open, clock } = this.#deps;
+    if (open === undefined) return null;
+    const seat = await seatOf(endpoint, signal);
+    const inTime = deadline(storeTimeoutMs, signal, clock);
+    const store = await untilAborted(open(), inTime);
+    const stored = await readLineage(store, request.lineage ?? seat, inTime);
     this.verdicts.note(store.catalogue.lastListing);
     if (!stored.end?.verified.digest) return null;
     const end = verifiedPartOf(stored.end);
     const standing = standingOf(stored.entries, request.lineage ?? seat);
-    const isEnough = (all: readonly Measurement[]) =>
-      all.length >= suspectIds.length &&
+    const hasNothingNew = (all: readonly Measurement[]) =>
       suspectIds.length > 0 &&
-      all.every((one) => one.finding === 'intact' || this.verdicts.isCertain(seat, one.memberId));
-    const inquiry = { endpoint, seat, end, firstIds: suspectIds, isEnough, signal };
+      all.length >= suspectIds.length &&
+      !(standing.dispute || standing.isUnconfirmed) &&
+      all.every((one) => isIntact(one) || this.verdicts.isCertain(seat, one.memberId));
+    const inquiry = { endpoint, seat, end, firstIds: suspectIds, isEnough: hasNothingNew, signal };
     const evidence = { ...standing, ...(await this.#gather(inquiry)) };
     const result = { ...evidence, revision: end.point.revision, seat };
-    if (isEnough(evidence.measurements) && !evidence.measurements.some(isIntact)) {
-      const memberIds = idsOf(evidence.measurements);
+    const memberIds = idsOf(evidence.measurements.filter((one) => !isIntact(one)));
+    // The members that were not read would show what they showed before.
+    if (hasNothingNew(evidence.measurements) && memberIds.length > 0) {
+      const intactIds = idsOf(evidence.measurements.filter(isIntact));
+      await this.verdicts.record(intactIds, 'cleared', { ...seat, signal });
       return { ...result, judgement: { kind: 'damaged', memberIds, isProvisional: false } };
     }
     const judgement = await this.#judge(evidence, inquiry);
+    const [newest] = stored.records;
+    if (
+      newest &&
+      standing.isUnconfirmed &&
+      judgement.kind !== 'contradicted' &&
+      confirmsHistory(evidence)
+    )
+      await createSignedMarker(stored.source.objects, confirmedHistoryKey(newest.id), {
+        keys: store.keys,
+        signal,
+      });
     // These make the writer look, which then stores the other history.
     if (judgement.kind === 'contradicted' && !judgement.isRevert && !standing.dispute)
       await this.verdicts.record(judgement.sourceIds, 'suspected', { ...seat, signal });
@@ -134,41 +160,37 @@ export class Arbiter {
    */
   async confirm(
     snapshot: Bounds & { endpoint: EtcdEndpoint; keys: KeyDigests; sizeBytes: number },
-  ): Promise<'confirmed' | 'unconfirmed' | 'disputed'> {
+  ): Promise<'confirmed' | 'unconfirmed' | NewHistory> {
     const { endpoint, keys, sizeBytes, signal } = snapshot;
-    const [end, link] = [endOfKeys(keys), linkedTo(signal)];
-    const inTime = deadline(readLimitMs(sizeBytes), link.signal, this.#deps.clock);
-    const gather = async () => {
-      const seat = await seatOf(endpoint, inTime);
-      const known = [measurementOf(seat.memberId, 'intact', end.verified.digest)];
-      const isEnough = (all: readonly Measurement[]) =>
-        all.filter((one) => isIntact(one) && !one.mayBeCopy).length > 1;
-      const found = await this.#gather({ endpoint, seat, end, known, isEnough, signal: inTime });
-      return { ...found, seat, isUnconfirmed: true };
-    };
-    const evidence = await untilAborted(gather(), inTime)
-      .catch((error: unknown) => {
-        signal.throwIfAborted();
-        const cause = textOf(error);
-        this.#deps.onProblem(`Cannot compare the snapshot with another member (S38): ${cause}`);
-        return null;
-      })
-      .finally(() => {
-        link.abort(undefined);
-        link.release();
-      });
-    if (evidence === null || evidence.measurements.length < 2) return 'unconfirmed';
-    const { seat, measurements } = evidence;
-    const differing = measurements.filter((one) => !isIntact(one));
-    if (majorityAgainst(evidence).length > 0) {
+    const readUntil = deadline(readLimitMs(sizeBytes), signal, this.#deps.clock);
+    // S30: the snapshot is complete, so it is stored although its member has stopped.
+    const seat = await untilAborted(seatOf(endpoint, readUntil), readUntil).catch(() => null);
+    if (seat === null || seat.voters.length < 2) return 'unconfirmed';
+    const [end, where] = [endOfKeys(keys), { ...seat, signal }];
+    const own = measurementOf(seat.memberId, 'intact', end.verified.digest);
+    const known = [{ ...own, ...(await copyOf(endpoint, signal)) }];
+    const voters = seat.voters.map(({ id }) => id);
+    const isEnough = (measurements: readonly Measurement[]) =>
+      confirmsHistory({ voters, measurements });
+    const evidence = await this.#gather({
+      endpoint,
+      seat,
+      end,
+      known,
+      isEnough,
+      readUntil,
+      signal,
+    });
+    const judgement = judgeUnvouched(evidence);
+    if (judgement === 'outvoted') {
       this.#lastResortId = null;
-      await this.verdicts.record([seat.memberId], 'differs', { ...seat, signal });
+      await this.verdicts.record([seat.memberId], 'differs', where);
       throw new DamagedMemberError(endpoint.url);
     }
     // These are measured again once the backup has the snapshot.
-    await this.verdicts.record(idsOf(differing), 'suspected', { ...seat, signal });
-    if (judgeMembers(evidence).kind === 'contradicted') return 'disputed';
-    return measurements.length - differing.length > 1 ? 'confirmed' : 'unconfirmed';
+    const differing = evidence.measurements.filter((one) => !isIntact(one));
+    await this.verdicts.record(idsOf(differing), 'suspected', where);
+    return judgement;
   }
 
   /** A snapshot that was judged counts as the daily comparison of its member. */
@@ -262,6 +284,7 @@ export class Arbiter {
   /** S36: reads one voter at a time, beginning with the one that has waited longest. */
   #gather(inquiry: Inquiry): Promise<Evidence> {
     const { endpoint, seat, end, known = [], firstIds = [], isEnough, signal } = inquiry;
+    const { readUntil = signal } = inquiry;
     const deps = { ...this.#deps, signal };
     const rank = ({ memberId }: { readonly memberId: MemberId }) =>
       firstIds.includes(memberId) ? -2 : (this.readAtMs.get(memberId) ?? -1);
@@ -270,7 +293,9 @@ export class Arbiter {
       const measurements = [...known];
       for (const member of members.toSorted((a, b) => rank(a) - rank(b))) {
         if (idsOf(known).includes(member.memberId) || isEnough?.(measurements)) continue;
-        const measurement = await measure(member, end, deps);
+        const reading = measure(member, end, { ...deps, signal: readUntil });
+        const measurement = await untilAborted(reading, readUntil).catch(() => null);
+        signal.throwIfAborted();
         if (measurement === null) continue;
         measurements.push(measurement);
         this.readAtMs.set(member.memberId, deps.clock.nowMs());
@@ -280,7 +305,10 @@ export class Arbiter {
       if (others.length > 0 && !measurements.every(isIntact))
         await endpoint.linearizableRead({ signal, isPatient: true });
       const voters = seat.voters.map(({ id }) => id);
-      const isKnown = (id: MemberId) => id === seat.memberId || this.verdicts.isCertain(seat, id);
+      // Another member's provisional verdict may be about later writes, unless its data has spread.
+      const hasCopy = measurements.some(({ mayBeCopy }) => mayBeCopy);
+      const isKnown = (id: MemberId) =>
+        hasCopy || id === seat.memberId || this.verdicts.isCertain(seat, id);
       const damagedIds = this.verdicts.damagedIn(seat, 'differs').filter(isKnown);
       return { voters, measurements, lowerIds, damagedIds };
     });
@@ -297,7 +325,9 @@ export class Arbiter {
       await this.verdicts.record(judgement.memberIds, verdict, where);
     }
     if (judgement.kind === 'damaged' || judgement.kind === 'intact') {
-      await this.verdicts.record(intactIds, 'cleared', where);
+      // A member always agrees with an unconfirmed history that it has supplied.
+      if (!evidence.isUnconfirmed || confirmsHistory(evidence))
+        await this.verdicts.record(intactIds, 'cleared', where);
       return judgement;
     }
     const measuredIds = idsOf(evidence.measurements);
@@ -309,10 +339,6 @@ export class Arbiter {
     }
     return judgement;
   }
-}
-
-function isIntact({ finding }: Measurement): boolean {
-  return finding === 'intact';
 }
 
 function measurementOf(

@@ -27,6 +27,8 @@ export async function isDamagedCopy(
   { arbiter, ...deps }: ArbiterDeps & Required<Pick<ArbiterDeps, 'open'>> & { arbiter: Arbiter },
 ): Promise<boolean> {
   const { clock, otherMembers } = deps;
+  /** Once it is known to differ, a failure must not promote it. Joining again is the way to retry. */
+  let differs = false;
   const check = async () => {
     const inTime = deadline(storeTimeoutMs, stop, clock);
     const { clusterId, memberId, leaderId, dbSizeBytes } = await endpoint.status({
@@ -58,6 +60,7 @@ export async function isDamagedCopy(
       const own = await measure({ memberId, endpoint, catchUp }, end, quiet);
       const copy = own ?? (await measure(leader, end, { ...deps, signal }));
       if (copy === null || copy.finding === 'intact') return false;
+      differs = own !== null;
       const limit = deadline(voters.length * readLimitMs(dbSizeBytes), stop, clock);
       const examining = arbiter.examine({ endpoint: leader.endpoint, signal: limit });
       const found = await untilAborted(examining, limit);
@@ -74,6 +77,6 @@ export async function isDamagedCopy(
   return check().catch((error: unknown) => {
     if (!stop.aborted)
       deps.onProblem(`Cannot compare the new member with the backup yet (S38): ${textOf(error)}`);
-    return false;
+    return differs;
   });
 }

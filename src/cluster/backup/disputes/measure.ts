@@ -2,6 +2,8 @@ import { lastRevisionOfRange } from '../../../../machines/backup/digests.ts';
 import type { Measurement } from '../../../../machines/backup/disputes.ts';
 import type { MemberId } from '../../../../machines/facts.ts';
 import { hasLowerRevision, lowerRevisionProbes } from '../../../../machines/member-health.ts';
+import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
+import { EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import { InvalidDatabase } from '../../../adapters/etcd/data-dir/bolt-tree.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import { pause } from '../../../base/clock/pause.ts';
@@ -57,19 +59,35 @@ export async function measure(
     await (catchUp?.(signal) ?? endpoint.linearizableRead(bounds));
     if ((await endpoint.status({ signal, isPatient: true })).revision < end.point.revision)
       return { memberId, finding: 'behind', digest: null };
+    if (await hasCompacted(endpoint, end.verified.revision, bounds)) return null;
     // Digests that were kept from an earlier read do not show later damage.
     const reader = new DigestReader({ ...deps, runOf: undefined });
     const { verdict, keys } = await compareWithEnd(end, { endpoint, reader, clock, signal });
     if (verdict !== 'same' && verdict !== 'different') return null;
     const finding = verdict === 'same' ? 'intact' : 'differs';
-    const mayBeCopy = await endpoint.wasSentDatabase(bounds).catch(() => false);
-    return { memberId, finding, digest: digestAtEnd(keys, end), ...(mayBeCopy && { mayBeCopy }) };
+    return {
+      memberId,
+      finding,
+      digest: digestAtEnd(keys, end),
+      ...(await copyOf(endpoint, signal)),
+    };
   } catch (error) {
     signal.throwIfAborted();
     if (error instanceof InvalidDatabase) return { memberId, finding: 'malformed', digest: null };
     deps.onProblem(`Cannot compare ${endpoint.url} with the backup (S38): ${textOf(error)}`);
     return null;
   }
+}
+
+/** S36: this saves a read that could show nothing. */
+function hasCompacted(endpoint: EtcdEndpoint, revision: number, bounds: Bounds): Promise<boolean> {
+  const isCompacted = (error: unknown) => error instanceof EtcdError && error.code === 'compacted';
+  return endpoint.serializableRead({ ...bounds, revision }).then(() => false, isCompacted);
+}
+
+export async function copyOf(endpoint: EtcdEndpoint, signal: AbortSignal) {
+  const asking = endpoint.wasSentDatabase({ signal, timeoutMs: answerTimeoutMs });
+  return (await asking.catch(() => false)) ? ({ mayBeCopy: true } as const) : {};
 }
 
 /** Returns those that keep having a lower revision than another at the same applied index. */

@@ -67,28 +67,28 @@ export class Review {
     const isObsolete = (id: MemberId) =>
       !seat.voters.some((voter) => voter.id === id) || (dispute && !verdicts.isCertain(seat, id));
     await verdicts.record(verdicts.damagedIn(seat).filter(isObsolete), 'cleared', seat);
-    // Only an operator can end this one.
-    if (dispute && (dispute.voters.length < 2 || (dispute.hasMajority && !dispute.isRevert)))
-      return [];
+    if (dispute && !(dispute.awaitsAnswers && dispute.voters.length > 1)) return [];
     return withOtherVoters(otherMembers, seat, async (others) => {
       const members = [{ memberId: seat.memberId, endpoint }, ...others];
       const reached = idsOf(members);
       const lowerIds = await findLowerMembers(members, { clock, signal });
       const doubted = [...lowerIds, ...verdicts.damagedIn(seat)];
-      // The backup may have followed a member with a lower revision, so all are read then.
-      const areAllNeeded = dispute || lowerIds.some((id) => !verdicts.isCertain(seat, id));
+      // In these cases, the backup may have followed a damaged member.
+      const areAllNeeded =
+        dispute ||
+        (isUnconfirmed && others.length > 0) ||
+        lowerIds.some((id) => !verdicts.isCertain(seat, id));
       const suspects = reached.filter((id) => areAllNeeded || doubted.includes(id)).toSorted();
       const subject = [dispute?.since.id, ...reached.toSorted(), '', ...suspects].join();
       if (suspects.length > 0 && this.#takeTurn(subject)) return suspects;
-      return dispute ? [] : this.#nextDue(reached, isUnconfirmed);
+      return dispute ? [] : this.#nextDue(reached);
     });
   }
 
-  #nextDue(memberIds: readonly MemberId[], isUnconfirmed: boolean): readonly MemberId[] {
+  #nextDue(memberIds: readonly MemberId[]): readonly MemberId[] {
     const nowMs = this.#deps.clock.nowMs();
     const seenAtMs = this.#seenAtMs;
-    for (const id of memberIds)
-      if (!seenAtMs.has(id)) seenAtMs.set(id, isUnconfirmed ? -Infinity : nowMs);
+    for (const id of memberIds) if (!seenAtMs.has(id)) seenAtMs.set(id, nowMs);
     const due = memberIds.find((id) => {
       const readAtMs = this.#deps.arbiter.readAtMs.get(id) ?? -Infinity;
       return nowMs >= Math.max(readAtMs + readEveryMs, (seenAtMs.get(id) ?? 0) + firstReadAfterMs);

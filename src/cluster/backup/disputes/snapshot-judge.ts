@@ -1,4 +1,4 @@
-import { type Evidence, judgeMembers } from '../../../../machines/backup/disputes.ts';
+import { type Evidence, judgeMembers, recordOf } from '../../../../machines/backup/disputes.ts';
 import {
   openDispute,
   snapshotsOfCluster,
@@ -61,7 +61,11 @@ export async function judgeSnapshot(
   // The history may be that of an idle clone, which says nothing about this cluster's later writes.
   const isVouchedFor = newest
     ? end !== null &&
-      !(judged || newest.isUnconfirmed || earlierRevision > end.point.revision) &&
+      !(
+        judged ||
+        standingOf(entries, newest.lineage).isUnconfirmed ||
+        earlierRevision > end.point.revision
+      ) &&
       digestsIn(end).some(({ revision, digest }) => digest !== null && revision >= keys.first)
     : isRestored;
   const snapshot = member && { endpoint: member.endpoint, keys, sizeBytes, signal };
@@ -72,10 +76,8 @@ export async function judgeSnapshot(
   await member?.arbiter.noteRead(member.endpoint, signal);
   const doubt = second === 'confirmed' ? {} : ({ isUnconfirmed: true } as const);
   if (snapshotId === undefined) return doubt;
-  if (second === 'disputed') {
-    const isRevert = judged?.isRevert ?? false;
-    return { contradiction: { hasMajority: false, isRevert, isDisputed: true, snapshotId } };
-  }
+  if (typeof second === 'object')
+    return { contradiction: { ...second, isRevert: judged?.isRevert ?? false, snapshotId } };
   if (!judged || (judged.isRevert && !judged.isDisputed)) return doubt;
   return { ...doubt, contradiction: { ...judged, snapshotId } };
 }
@@ -109,9 +111,7 @@ async function judgeContradiction(
       !hasOtherKeys ||
       (await hasOtherChanges(keys, { end, history, series, all }, source)),
   });
-  if (judgement.kind !== 'contradicted') return null;
-  const { hasMajority, isRevert, isDisputed } = judgement;
-  return { hasMajority, isRevert, isDisputed };
+  return judgement.kind === 'contradicted' ? recordOf(judgement) : null;
 }
 
 /**

@@ -81,6 +81,7 @@ export const snapshotRecordSchema = z.object({
       hasMajority: z.boolean(),
       isRevert: z.boolean(),
       isDisputed: z.boolean(),
+      awaitsAnswers: z.literal(true).exactOptional(),
     })
     .exactOptional(),
   isUnconfirmed: z.literal(true).exactOptional(),

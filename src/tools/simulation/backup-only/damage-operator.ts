@@ -40,7 +40,8 @@ export class DamageOperator {
     const members = original.cluster.runningMembers;
     const [wrong, intact] = [members.filter(differs), members.filter((one) => !differs(one))];
     // A dispute that one damaged member began ends by itself once a majority contradicts it.
-    const endsByItself = !dispute.hasMajority && wrong.length > 0 && intact.length >= 2;
+    const endsByItself =
+      dispute.awaitsAnswers && !dispute.hasMajority && wrong.length > 0 && intact.length >= 2;
     if (endsByItself && this.#isLaterHistory({ isDamaged: true })) return;
     if (wrong[0] !== undefined && intact.length > 0) {
       this.#note(`replaces member ${wrong[0].id}`);

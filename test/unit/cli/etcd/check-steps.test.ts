@@ -40,8 +40,16 @@ test.each(['differs', 'behind', 'malformed'] as const)(
     const seat = { clusterId: 'c1', memberId: a.id, voters: [a, b] };
     const intact = { memberId: a.id, finding: 'intact', digest: 'x' } as const;
     const measurements = [intact, { memberId: b.id, finding, digest: null }];
-    expect(() => refuseDifferingMembers({ seat, measurements })).toThrow('the data of b differs');
-    expect(() => refuseDifferingMembers({ seat, measurements: [intact] })).not.toThrow();
+    expect(() => refuseDifferingMembers({ seat, measurements, lowerIds: [] })).toThrow(
+      'the data of b differs',
+    );
+    expect(() =>
+      refuseDifferingMembers({ seat, measurements: [intact], lowerIds: [] }),
+    ).not.toThrow();
+    const alike = [intact, { ...intact, memberId: b.id }];
+    expect(() => refuseDifferingMembers({ seat, measurements: alike, lowerIds: [a.id] })).toThrow(
+      'of b',
+    );
   },
 );
 

@@ -44,6 +44,7 @@ function lateComparison(
     clock: { nowMs: () => nowMs } as never,
     etcd: { ...runningEtcd, recordCompared },
     hasYetToCompare: true,
+    voters: members,
     belonging: { lineage: 'oak' } as never,
     host: { dispute, snapshots: null as { examine(): Promise<unknown> } | null },
   };
@@ -66,7 +67,7 @@ function lateComparison(
       disputed: { judgement: { kind: 'disputed' }, dispute: {} },
       unknown: { judgement: { kind: 'damaged', memberIds, isProvisional: true } },
     }[answer];
-    const examine = vi.fn(async () => ({ seat: { voters: members }, measurements: [], ...found }));
+    const examine = vi.fn(async () => ({ measurements: [], ...found }));
     resources.host.snapshots = { examine };
     return examine;
   };

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { judgeMembers } from '../../../../machines/backup/disputes.ts';
 
-const findings = { '=': 'intact', '<': 'behind', '!': 'malformed' };
+const findings = { '=': 'intact', C: 'intact', '<': 'behind', '!': 'malformed' };
 
 /**
  * One character for each voter: `=` is intact, `<` behind, `!` malformed and `?` unknown. A letter is
- * another digest, and a capital one that of a known copy.
+ * another digest, and a capital one that of a known copy. `C` is an intact copy.
  */
 function judge(voters: string, rest = {}) {
   const measurements = [...voters].flatMap((mark, at) => {
@@ -34,6 +34,7 @@ test.each([
   ['=a', {}, 'differs 1'],
   ['=!!', {}, 'differs 1,2'],
   ['==a', { isUnconfirmed: true }, 'damaged 2'],
+  ['=Ca', { isUnconfirmed: true }, 'dispute'],
   ['=a?', { isUnconfirmed: true }, 'dispute'],
   ['=a?', { isUnconfirmed: true, damagedIds: ['1'] }, 'differs 1'],
   ['=a?', { lowerIds: ['0'] }, 'dispute'],
@@ -60,9 +61,15 @@ test.each([
   expect(judge(voters, rest)).toBe(expected);
 });
 
-const lacksAnswers = { hasMajority: false, isRevert: false, voters: ['0', '1', '2'] };
+const lacksAnswers = {
+  hasMajority: false,
+  isRevert: false,
+  awaitsAnswers: true,
+  voters: ['0', '1', '2'],
+};
 const mayBeRevert = { ...lacksAnswers, hasMajority: true, isRevert: true };
 const wasDefended = { ...lacksAnswers, hasMajority: true };
+const hadAllAnswers = { ...lacksAnswers, awaitsAnswers: undefined };
 
 test.each([
   ['===', lacksAnswers, 'settled'],
@@ -78,6 +85,9 @@ test.each([
   ['=aA', lacksAnswers, 'disputed'],
   ['=a?a', lacksAnswers, 'disputed'],
   ['=aa', wasDefended, 'disputed'],
+  ['=aa', hadAllAnswers, 'disputed'],
+  ['===', hadAllAnswers, 'disputed'],
+  ['=CC', lacksAnswers, 'disputed'],
   ['aaa', wasDefended, 'dispute'],
 ])('S38: the voters %s in the dispute %j: %s', (voters, dispute, expected) => {
   expect(judge(voters, { dispute })).toBe(expected);

@@ -2,6 +2,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { planRetention } from '../../../../../machines/backup/retention.ts';
 import type { FollowedChanges } from '../../../../../machines/backup/snapshot-facts.ts';
 import { isE2dEntry } from '../../../../../machines/backup/snapshot-order.ts';
+import { EtcdError } from '../../../../../src/adapters/etcd/client/etcd-error.ts';
 import { systemClock as clock } from '../../../../../src/base/clock/clock.ts';
 import { segmentFilesIn } from '../../../../../src/cluster/backup/change-log/segment-files.ts';
 import { pooledMembers } from '../../../../../src/cluster/backup/disputes/other-members.ts';
@@ -45,6 +46,9 @@ async function backedUp(size: number, { isFirstAlone = false } = {}) {
       // Without an index, no member seems to have skipped writes.
       ...(raft.isIdle && { raftIndex: 300 }),
     }),
+    serializableRead: async ({ revision = Infinity } = {}) => {
+      if (revision < etcds[at].compacted) throw new EtcdError('compacted', 'It is compacted.');
+    },
     wasSentDatabase: async () => copies.includes(at),
     memberList: async () => ({ clusterId: 'c1', members }),
   }));
@@ -611,4 +615,122 @@ test('S38: a stopped member does not replace the backup with damaged data', asyn
   set(otherChanges);
   await saveStopped(0);
   expect(await outcome()).toMatchObject({ history: 1, asks: true });
+});
+
+test('S38: a second dispute does not let the members end the first', async () => {
+  const { clusterIds, etcds, writerAt, outcome } = await threeAfter(0, damaged, damaged, stored);
+  await writerAt(0).take();
+  clusterIds.fill('c2', 0, 2);
+  for (const etcd of etcds) etcd.put('later=1');
+  const writer = writerAt(2);
+  await writer.take();
+  clusterIds.fill('c1');
+  await writer.review();
+  await writer.take();
+  expect(await outcome()).toEqual({ ...disputed, history: 2 });
+});
+
+test('S38: a dispute about skipped writes lasts although their sign is overlooked', async () => {
+  const { raft, etcds, writerAt, outcome } = await threeAfter(
+    0,
+    stored,
+    later(otherChanges),
+    stored,
+  );
+  raft.isIdle = true;
+  const writer = writerAt(0, 'first');
+  await writer.review();
+  raft.isIdle = false;
+  for (const etcd of etcds) etcd.put('x=1', 'y=2');
+  await writer.review();
+  expect(await writer.examine()).toEqual({ kind: 'disputed' });
+  expect(await outcome()).toMatchObject({ history: 1, asks: true });
+});
+
+test('S38: provisional damage that has spread is no revert', async () => {
+  const { set, clusterIds, copies, writerAt, outcome } = await threeAfter(
+    0,
+    stored,
+    damaged,
+    stored,
+  );
+  clusterIds[2] = 'c2';
+  await writerAt(1).take();
+  clusterIds.fill('c1');
+  set(damaged, damaged, damaged);
+  copies.push(0, 2);
+  await writerAt(0).take();
+  expect(await outcome()).toMatchObject({ asks: true, offersUndo: false });
+});
+
+test('S38: a last resort is disputed although the backup has nothing to compare', async () => {
+  const wait = withClock();
+  const { etcds, clusterIds, writerAt, outcome } = await threeAfter(0, stored, damaged, stored);
+  const writer = writerAt(1);
+  await writer.take();
+  for (const etcd of etcds) Object.assign(etcd, { compacted: 5 }).put('later=1');
+  clusterIds.splice(0, 3, 'c2', 'c1', 'c2');
+  await expect(writer.take()).rejects.toThrow('needs another member');
+  wait(0.02);
+  await expect(writer.take()).rejects.toThrow('needs another member');
+  await writer.take();
+  await writer.review();
+  expect(await outcome()).toEqual({ ...disputed, verdicts: ['1/1-damaged'] });
+});
+
+test.each([0, 2])('S38: a member and its copy do not confirm the snapshot of %i', async (at) => {
+  const histories = [damaged, stored, damaged].map(later);
+  const { copies, clusterIds, writerAt } = await threeAfter(5, ...histories);
+  copies.push(2);
+  clusterIds[1] = 'c2';
+  const writer = writerAt(at);
+  await writer.take();
+  clusterIds.fill('c1');
+  expect(await writer.examine()).toMatchObject({ isDisputed: true, sourceIds: ['1'] });
+});
+
+test('S38: a history stays confirmed once the members have agreed with it', async () => {
+  const { set, copies, writerAt, outcome } = await backedUp(3, { isFirstAlone: true });
+  copies.push(2);
+  await writerAt(0, 'first').review();
+  set(stored, damaged, stored);
+  await writerAt(1).take();
+  expect(await outcome()).toEqual(continued);
+});
+
+test('S38: a member that was read still counts when the time for the next is up', async () => {
+  const { etcds, writerAt, outcome, reads } = await threeAfter(
+    5,
+    ...[damaged, stored, stored].map(later),
+  );
+  onTestFinished(etcds[2].holdSnapshots());
+  const timers = vi.spyOn(clock, 'setTimeout');
+  onTestFinished(() => timers.mockRestore());
+  const taking = writerAt(0).take();
+  await expect.poll(reads, patience).toEqual([1, 1, 1]);
+  for (const [expire] of timers.mock.calls.filter(([, ms]) => ms === 20_000)) expire();
+  await taking;
+  expect(await outcome()).toMatchObject({ asks: true });
+});
+
+test('S36: no member is read if etcd has compacted the end of the backup', async () => {
+  const { writerAt, reads } = await threeAfter(5, ...[damaged, stored, stored].map(later));
+  expect(await writerAt(0).examine()).toEqual({ kind: 'intact' });
+  expect(reads()).toEqual([0, 0, 0]);
+});
+
+test('S38: a learner that differs is not promoted because the backup store fails', async () => {
+  const { members, endpoints, objects, writerAt, reads } = await threeAfter(
+    0,
+    damaged,
+    stored,
+    damaged,
+  );
+  members[2].learner = true;
+  const list = objects.list.bind(objects);
+  vi.spyOn(objects, 'list').mockImplementation((...call) =>
+    reads()[2] > 0 ? Promise.reject(new Error('unavailable')) : list(...call),
+  );
+  const learner = { endpoint: endpoints[2], voters: members.slice(0, 2), signal };
+  expect(await writerAt(2).manager.isDamagedCopy(learner)).toBe(true);
 });
