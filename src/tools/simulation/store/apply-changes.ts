@@ -1,4 +1,5 @@
 import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
+import { damageMark } from '../etcd/damage.ts';
 import { type Keyspace, withHash } from '../etcd/keyspace.ts';
 import { writeName } from '../etcd/writes.ts';
 
@@ -31,11 +32,15 @@ export function applyChanges(base: Keyspace, changes: readonly StoredRevision[])
   return { ...replayed, leases: [...leases] };
 }
 
-/** Returns the writes among these changes, as `writeName` names them. */
+/** Returns the writes among these changes, as the client made them and `writeName` names them. */
 export function writesOf(changes: readonly StoredRevision[]): readonly string[] {
   return changes
     .flatMap(({ events }) => events)
-    .flatMap((one) => (one.kind === 'put' ? writeName(textOf(one.key), textOf(one.value)) : []));
+    .flatMap((one) =>
+      one.kind === 'put'
+        ? writeName(textOf(one.key), textOf(one.value).replace(damageMark, ''))
+        : [],
+    );
 }
 
 function textOf(bytes: Uint8Array): string {
