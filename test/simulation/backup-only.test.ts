@@ -243,6 +243,11 @@ test('S30, S38: a first snapshot is taken although the only listed member is dam
   expect([result.violations, result.knownRisks]).toEqual([[], []]);
 });
 
+test('S38: damage after the watch has sent the true value is not taken for a revert', async () => {
+  const result = await runBackupScenario(drawBackupScenario(433));
+  expect(result.violations, failureLines(result).join('\n')).toEqual([]);
+});
+
 test('S38: a member that is known to be damaged disputes no later snapshot', async () => {
   const result = await runBackupScenario(drawBackupScenario(284));
   expect(result.violations, failureLines(result).join('\n')).toEqual([]);

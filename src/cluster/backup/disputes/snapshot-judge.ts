@@ -26,6 +26,8 @@ export interface SnapshotCase extends SegmentSource {
   readonly isRevertRuledOut: boolean;
   /** S30: the backup continues without this snapshot. */
   readonly isOptional?: boolean;
+  /** The stored history has forked, so its end vouches for nothing. */
+  readonly hasForked?: boolean;
   /** The cluster was built from a restore, which has checked its keys. */
   readonly isRestored?: boolean;
   /** The last revision of the lineage before that of `history`, if the snapshot starts another. */
@@ -61,6 +63,7 @@ export async function judgeSnapshot(
   // The history may be that of an idle clone, which says nothing about this cluster's later writes.
   const isVouchedFor = newest
     ? end !== null &&
+      !snapshotCase.hasForked &&
       !(
         judged ||
         standingOf(entries, newest.lineage).isUnconfirmed ||

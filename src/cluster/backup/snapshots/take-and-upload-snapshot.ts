@@ -114,6 +114,7 @@ export async function takeAndUploadSnapshot(
       isRevertRuledOut:
         request.isRevertRuledOut ?? continuesRun(request.run ?? null, storedEnd?.run),
       isOptional: request.trigger === 'request' || request.hasRunningLog === true,
+      hasForked: past.changes?.differ === true,
       isRestored: parent !== null,
       earlierRevision,
       member: request.arbiter && { endpoint, arbiter: request.arbiter },
