@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { StoredRevision } from '../../../machines/backup/change-log-segments.ts';
-import type { MemberId } from '../../../machines/facts.ts';
+import type { ClusterId, MemberId } from '../../../machines/facts.ts';
 import { eventsText, TrueHistory } from './backup-only/history.ts';
 import { damageMark, hasDamagedValue } from './etcd/damage.ts';
 import type { DataDir } from './etcd/disk.ts';
@@ -67,6 +67,15 @@ export class DamageLedger {
 
   hasHit(memberId: MemberId): boolean {
     return [...this.#damaged].some((data) => data.memberId === memberId);
+  }
+
+  /** Returns by how much the revisions of a cluster's members can be too low. */
+  missingRevisions(clusterId: ClusterId): number {
+    const forks = [...this.#forks].filter(([data]) => data.clusterId === clusterId);
+    return Math.max(
+      0,
+      ...forks.map(([, { intact, skipping }]) => intact.revision - skipping.revision),
+    );
   }
 
   skippingHistories(dataDirs: readonly DataDir[]): readonly TrueHistory[] {

@@ -27,18 +27,26 @@ export class DamageOperator {
   /** Takes at most one step. */
   async act(): Promise<void> {
     const { damage, machine, original, hiddenReverts, knownRisks } = this.#world;
-    if (!damage.exists && hiddenReverts.size === 0) return;
+    // After a revert, a dispute stays open as long as a voter is missing.
+    const { runningMembers, data } = original.cluster;
+    const lacksVoter =
+      original.replacements.length > 0 && runningMembers.length < data.hosts.length;
+    if (!damage.exists && hiddenReverts.size === 0 && !lacksVoter) return;
     const { entries } = (await openBackup(this.#world)).listing;
     const dispute = openDispute(entries, machine.running?.lineage ?? '');
     if (dispute === undefined) return;
-    if (hiddenReverts.has(dispute.since.id)) {
+    const isRevert =
+      lacksVoter && dispute.isRevert && dispute.hasMajority && !runningMembers.some(differs);
+    if (isRevert || hiddenReverts.has(dispute.since.id)) {
       knownRisks.add('rollback-like-damage');
       return this.#accept(dispute);
     }
     // Old revisions keep a damaged value after its key is written again.
-    if (!damage.wasStored && original.cluster.dataDirs.every((data) => !data.damage)) return;
-    const members = original.cluster.runningMembers;
-    const [wrong, intact] = [members.filter(differs), members.filter((one) => !differs(one))];
+    if (!damage.wasStored && original.cluster.dataDirs.every((one) => !one.damage)) return;
+    const [wrong, intact] = [
+      runningMembers.filter(differs),
+      runningMembers.filter((one) => !differs(one)),
+    ];
     // A dispute that one damaged member began ends by itself once a majority contradicts it.
     const endsByItself =
       dispute.awaitsAnswers && !dispute.hasMajority && wrong.length > 0 && intact.length >= 2;

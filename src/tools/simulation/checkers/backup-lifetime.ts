@@ -97,7 +97,11 @@ export class BackupLifetimeChecker implements Checker {
     if (due === undefined || due.atMs > dueMs || due.atMs <= this.#calmSinceMs) return;
     if (since.some(({ atMs }, at) => atMs - (since[at - 1] ?? due).atMs > longestPauseMs)) return;
     if (!isJudged(store, due.clusterId)) return;
-    if (storedUpTo(store, due.clusterId) >= Number(due.revision)) return;
+    if (
+      storedUpTo(store, due.clusterId) + world.damage.missingRevisions(due.clusterId) >=
+      Number(due.revision)
+    )
+      return;
     this.#report(`etcd keeps accepting writes, but revision ${due.revision} is not backed up`);
     this.#calmSinceMs = Number.POSITIVE_INFINITY;
   }
@@ -118,7 +122,7 @@ export class BackupLifetimeChecker implements Checker {
     const last = world.acknowledged.findLast((write) => write.clusterId === clusterId);
     const stored = storedUpTo(store, clusterId);
     if (!haveAllStopped || last === undefined) return;
-    if (stored >= Number(last.revision)) return;
+    if (stored + world.damage.missingRevisions(clusterId) >= Number(last.revision)) return;
     this.#report(
       `all members stopped as planned, but the backup ends at revision ${stored}, ` +
         `and ${last.revision} was acknowledged`,

@@ -85,6 +85,8 @@ export class ChangeLogChecker implements Checker {
         `${machine} automatically chose writes that a rollback discarded`,
       );
     }
+    // `DamagedMembersChecker` judges a restore of a member that has skipped writes.
+    if (world.damage.lacksWrites(keyspace)) return;
     const restoredWrites = new Set(keyspace.writes);
     const newer = newerSnapshot(world, keyspace, shown);
     if (newer !== undefined) {

@@ -33,6 +33,13 @@ export function hasVerdict(
 /** Tells whether a restore must ask because of damage, or may have to go back to avoid it. */
 export function hasUnsettledDamage(store: SimulatedStore, damage: DamageLedger): boolean {
   if (!damage.exists) return false;
+  const changes = store.segments.flatMap(([, segment]) => segment.changes);
+  const wrong = changes.filter((one) => damage.beginsWith(one));
+  // A member that has lost its last writes has given their revisions to others.
+  const isForked = changes.some(
+    (one) => !wrong.includes(one) && one.revision === wrong[0]?.revision,
+  );
+  if (isForked) return true;
   const [lastDamaged] = damagedSnapshots(store, damage);
   const [newest] = intactSnapshots(store).filter(
     ({ keyspace }) => keyspace.clusterId === lastDamaged?.keyspace.clusterId,

@@ -18,12 +18,19 @@ export class OneHistoryChecker implements BackupChecker {
   /** The processes that have uploaded to each lineage, in order. */
   readonly #writers = new Map<string, BackupProcess[]>();
 
+  /** S38: damage can start another history within a lineage. This has those, by snapshot ID. */
+  readonly #ordinals = new Map<string, number>();
+
   constructor(world: BackupWorld, report: Report) {
     this.#world = world;
     this.#report = report;
   }
 
-  onStoreChange({ kind, lineage }: StoreChange, { running }: BackupMachine): void {
+  onStoreChange({ kind, key, lineage }: StoreChange, { running }: BackupMachine): void {
+    const { store, damage } = this.#world;
+    const body = store.objects.get(key);
+    if (damage.exists && body?.kind === 'record' && body.record.ordinal > 0)
+      this.#ordinals.set(body.record.id, body.record.ordinal);
     if (kind !== 'objectCreated' || running === null || lineage === '') return;
     const writers = this.#writers.get(lineage) ?? [];
     if (writers.at(-1) === running) return;
@@ -39,23 +46,32 @@ export class OneHistoryChecker implements BackupChecker {
       }
       for (const cluster of clusters) cluster.observe();
       const histories = [...clusters].flatMap((one) => this.#world.historiesOf(one));
-      if (histories.some((history) => this.#hasAllOf(name, history))) continue;
+      const isOneHistory = (ordinal: number) =>
+        histories.some((history) => this.#hasAllOf(name, history, ordinal));
+      if ([0, ...this.#ordinals.values()].every(isOneHistory)) continue;
       this.#report('S26', `lineage ${name} mixes two histories`);
     }
   }
 
-  #hasAllOf(lineage: string, history: TrueHistory): boolean {
+  #hasAllOf(lineage: string, history: TrueHistory, ordinal: number): boolean {
     const { store } = this.#world;
+    const ordinalOf = (key: string) =>
+      [...this.#ordinals].find(([id]) => key.includes(id))?.[1] ?? 0;
     const hasSnapshots = store.snapshots.every(({ id, record }) => {
       const data = store.objects.get(dataKey(id));
-      return record.lineage !== lineage || data?.kind !== 'data' || history.has(data.keyspace);
+      return (
+        record.lineage !== lineage ||
+        ordinalOf(id) !== ordinal ||
+        data?.kind !== 'data' ||
+        history.has(data.keyspace)
+      );
     });
     const clusters = [...(this.#world.lineages.get(lineage)?.clusters ?? [])];
     // A member that has skipped writes has a second history within one cluster.
     const wasReplaced = clusters.flatMap((one) => this.#world.historiesOf(one)).length > 1;
     const unproved = wasReplaced ? unprovedSegments(store) : new Set();
     const hasChanges = store.segments
-      .filter(([key]) => !unproved.has(key))
+      .filter(([key]) => !unproved.has(key) && ordinalOf(key) === ordinal)
       .flatMap(([key, { changes }]) => (key.includes(`/${lineage}/`) ? changes : []))
       .every(({ revision, events }) => history.states.get(revision)?.events === eventsText(events));
     return hasSnapshots && hasChanges;
