@@ -343,4 +343,17 @@ export const disputeGuards: readonly Guard[] = [
     without: '',
     caughtBy: { file, test: 'although their sign is overlooked' },
   },
+  {
+    id: 'S38-forked-history',
+    rule: 'S38',
+    guard: 'a history that has forked vouches for no snapshot',
+    prevents: 'Damage after the watch has sent the true value becomes the newest backup.',
+    file: 'src/cluster/backup/disputes/snapshot-judge.ts',
+    find: '!snapshotCase.hasForked &&',
+    without: '',
+    caughtBy: {
+      file: 'test/simulation/backup-only.test.ts',
+      test: 'damage after the watch has sent the true value',
+    },
+  },
 ];
