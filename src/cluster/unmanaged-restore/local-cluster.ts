@@ -1,10 +1,12 @@
 import { createHash } from 'node:crypto';
 import type { PeerAnswer } from '../../../machines/unmanaged-restore/answers.ts';
 import type { LocalCluster, NamedPeer } from '../../../machines/unmanaged-restore/members.ts';
+import { BoltSource } from '../../adapters/etcd/data-dir/bolt-copy.ts';
 import { crc32c } from '../../adapters/etcd/data-dir/crc32c.ts';
 import { readDatabaseEnd } from '../../adapters/etcd/data-dir/database-end.ts';
 import { type KeyVersion, readVersionsAt } from '../../adapters/etcd/data-dir/database-keys.ts';
 import { readDatabaseMembers } from '../../adapters/etcd/data-dir/database-members.ts';
+import { RecordReader } from '../../adapters/etcd/data-dir/database-records.ts';
 import { readOwner } from '../../adapters/etcd/data-dir/wal-owner.ts';
 import { databaseOf, type UnmanagedMember, walOf } from './member.ts';
 
@@ -17,21 +19,27 @@ export interface PointKeys {
   readonly marks: ReadonlyMap<string, string>;
 }
 
-const markOf = ({ createRevision, value }: KeyVersion) => `${createRevision}:${crc32c(value, 0)}`;
+const markOf = ({ createRevision, value }: Pick<KeyVersion, 'createRevision' | 'value'>) =>
+  `${createRevision}:${crc32c(value, 0)}`;
 
-export async function readPointKeys(file: string): Promise<PointKeys> {
-  const { versions } = await readVersionsAt(file, {
-    revision: Infinity,
-    isWanted: () => true,
-    keep: (version) => ({ mark: markOf(version), isLeased: version.leaseId !== undefined }),
-  });
-  const hash = createHash('sha256');
-  const marks = new Map<string, string>();
-  for (const [key, { mark, isLeased }] of versions) {
-    hash.update(`${key.length}:${key}${mark};`);
-    if (!isLeased) marks.set(key, mark);
-  }
-  return { count: versions.size, fingerprint: hash.digest('hex'), marks };
+/** Nothing writes to this file, so it can be read many pages at a time, unlike a member's. */
+export async function readPointKeys(file: string, signal: AbortSignal): Promise<PointKeys> {
+  const [marks, leased] = [new Map<string, string>(), new Set<string>()];
+  const reader = new RecordReader();
+  await BoltSource.read(file, signal, (source) =>
+    source.visit(source.bucket('key'), (entry) => {
+      const event = reader.read(entry).toEvent();
+      const key = Buffer.from(event.key).toString('latin1');
+      if (event.kind === 'put') marks.set(key, markOf(event));
+      else marks.delete(key);
+      if (reader.hasLease) leased.add(key);
+      else leased.delete(key);
+    }),
+  );
+  const [hash, count] = [createHash('sha256'), marks.size];
+  for (const [key, mark] of marks) hash.update(`${key.length}:${key}${mark};`);
+  for (const key of leased) marks.delete(key);
+  return { count, fingerprint: hash.digest('hex'), marks };
 }
 
 /** Reads the IDs in a member's WAL. Null if it has no readable one. */

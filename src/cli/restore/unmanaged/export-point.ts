@@ -115,7 +115,7 @@ export async function exportPoint(
       lineage: record?.lineage ?? entry.id,
       description: await describePlan(plan, backup),
       verification: describeVerification(verifiedRevision, plan.revision),
-      keys: await readPointKeys(to),
+      keys: await readPointKeys(to, signal),
       sizeBytes,
       lastKnown: sameLineage.slice(-1).map(clusterOf),
       records,
