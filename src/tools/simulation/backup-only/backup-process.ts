@@ -23,7 +23,6 @@ export type BackupProcessHost = StoreProcess['machine'] & {
     readonly store: SimulatedStore;
     readonly trace: Trace;
     readonly snapshots: SnapshotConfig;
-    onWarning(message: string): void;
   };
   readonly endpoints: readonly string[];
   /** The content of `resume-point.json`. */
@@ -53,14 +52,10 @@ export class BackupProcess implements StoreProcess {
     const startValues = { nonce: random.hexadecimal(16), jitter: random.next() };
     this.settings = backupOnlySettings(target, startValues);
     const log = (...args: unknown[]) => world.trace.note(world, `${machine.name} ${args.at(-1)}`);
-    const warn = (...args: unknown[]) => {
-      log(...args);
-      world.onWarning(String(args.at(-1)));
-    };
     this.#parts = composeBackupOnly(target, {
       host: simulatedBackupHost(this, world.store),
       dial: async (url) => this.#dial(url),
-      log: { info: log, warn },
+      log: { info: log, warn: log },
       resumePoint: {
         read: () => this.reach(async () => machine.resumePoint, false),
         write: (evidence) =>

@@ -54,7 +54,6 @@ export async function runBackupScenario(scenario: BackupScenario): Promise<Backu
     noteHiddenRevert(change, world);
     for (const checker of checkers) checker.onStoreChange?.(change, writer);
   };
-  world.onWarning = (message) => damage.onWarning(message);
   const injected = scheduleFaults(world, faults);
   const faultsEndMs = endOfFaults(faults);
   if (isShort) world.original.lastWriteMs = faultsEndMs + checkEveryMs;

@@ -55,7 +55,6 @@ export class BackupWorld {
   /** S40: the lineages whose data an operator has given up. */
   readonly givenUp = new Set<string>();
   onStoreChange: (change: StoreChange, writer: BackupMachine) => void = () => undefined;
-  onWarning: (message: string) => void = () => undefined;
   /** The cluster behind the wrong endpoint, which no machine should back up. */
   readonly stranger: Site | null;
 

@@ -1,3 +1,4 @@
+import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import type { MemberId } from '../../../../machines/facts.ts';
 import { recordKey } from '../../../cluster/backup/listing/layout.ts';
 import { type DamageLedger, differs } from '../damage-ledger.ts';
@@ -47,9 +48,18 @@ export function accusedMember(
   return kind === 'objectCreated' && isVerdict ? memberId : undefined;
 }
 
-/** No warning has a kind of its own for this, so a test keeps these words equal to e2d's. */
-export function claimsRevert(message: string): boolean {
-  return /cluster was (restored or )?reverted(?! to before the restore)/.test(message);
+/** Tells whether a new snapshot starts another history as a revert, which status then reports. */
+export function claimsRevert(record: SnapshotRecord, store: SimulatedStore): boolean {
+  const { lineage, ordinal, contradiction, followsRestore, dataLoss } = record;
+  if (contradiction) return contradiction.isRevert && !contradiction.isDisputed;
+  const earlier = store.snapshots.filter(
+    (one) => one.record.lineage === lineage && one.id !== record.id,
+  );
+  if (earlier.length === 0) return followsRestore === true && !dataLoss;
+  return (
+    earlier.every((one) => one.record.ordinal < ordinal) &&
+    earlier.some((one) => one.record.ordinal === ordinal - 1)
+  );
 }
 
 /** The parts of S38 that are the same for managed nodes and for `e2d backup`. */
@@ -63,7 +73,6 @@ export class DamageRules {
   #noticeableSinceMs: number | null = null;
   /** The known risk by which damage has entered the backup. */
   #risk: KnownRisk | null = null;
-  #mayLookReverted = false;
 
   constructor(scene: DamageScene) {
     this.#scene = scene;
@@ -102,7 +111,7 @@ export class DamageRules {
       this.#risk ??= 'followed-damage';
     }
     if (body?.kind !== 'record') return;
-    this.#mayLookReverted ||= this.#looksReverted();
+    if (claimsRevert(body.record, store)) this.#checkRevert();
     const [first, second] = damagedSnapshots(store, damage);
     damage.wasStored ||= first !== undefined;
     if (first !== undefined && second === undefined && recordKey(first.id) === change.key)
@@ -114,15 +123,6 @@ export class DamageRules {
     if (this.#scene.damage.wasChosen) return;
     if (this.#risk === null) this.#scene.report('S38', sentence);
     else this.#scene.accept(this.#risk);
-  }
-
-  /** Judges a message that e2d shows to its operator. */
-  onWarning(message: string): void {
-    const scene = this.#scene;
-    if (!scene.damage.exists || scene.wasReverted()) return;
-    if (!claimsRevert(message)) return;
-    if (this.#mayLookReverted || this.#looksReverted()) scene.accept('damage-like-rollback');
-    else scene.report('S38', 'e2d reports a revert, but members are only damaged');
   }
 
   /** Tells whether e2d could show now that this copy of a member is damaged. */
@@ -150,6 +150,13 @@ export class DamageRules {
     if (this.#risk !== null && (this.#risk === 'followed-damage' || damage.hasTwins || isRestored))
       scene.accept(this.#risk);
     else scene.report('S38', `the newest snapshot, ${newest.id}, is damaged`);
+  }
+
+  #checkRevert(): void {
+    const scene = this.#scene;
+    if (scene.wasReverted()) return;
+    if (this.#looksReverted()) scene.accept('damage-like-rollback');
+    else scene.report('S38', 'e2d reports a revert, but members are only damaged');
   }
 
   #hasHit([voter]: readonly RaftMember[]): boolean {

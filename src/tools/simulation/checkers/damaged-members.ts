@@ -19,8 +19,6 @@ import type { Checker, Violation } from './checker.ts';
 import { addsData, DamageRules, type DamageScene } from './damage-rules.ts';
 import { hasOpenDispute, hasVerdict } from './hidden-damage.ts';
 
-const warningsEveryMs = 2_000;
-
 /** S38: a member is damaged and reported, so restarts wait until an operator has replaced it. */
 export function restartsWaitForDamage({ machines, store, damage }: World): boolean {
   if (store === null || !damage.exists) return false;
@@ -39,7 +37,6 @@ export class DamagedMembersChecker implements Checker {
   #lastProcesses: readonly unknown[] = [];
   /** The learners that e2d could not compare with the backup at some time. */
   readonly #uncompared = new Set<MemberId>();
-  #warningsReadAtMs = 0;
 
   constructor(world: () => World) {
     this.#world = world;
@@ -51,10 +48,6 @@ export class DamagedMembersChecker implements Checker {
     rules.check();
     for (const copy of learningCopies(world))
       if (!rules.canExpose(copy)) this.#uncompared.add(copy.id);
-    if (world.time.nowMs() - this.#warningsReadAtMs < warningsEveryMs) return;
-    this.#warningsReadAtMs = world.time.nowMs();
-    for (const { e2dProcess } of world.machines)
-      rules.onWarning(JSON.stringify(e2dProcess?.host.snapshots?.warnings() ?? []));
   }
 
   configChanged({ kind, memberId }: ConfigChangeEvent): void {

@@ -152,12 +152,14 @@ test('S28, S38: an operator ends a dispute after the writer has skipped writes',
   expect([await loseDisks(), said()]).toEqual([{ skipped: '1', later: '2' }, []]);
 });
 
-test('the checker knows the words with which e2d reports a revert', async () => {
-  const { run, put, copyMachines, status } = await historyWorld();
+test('the checker recognizes the snapshot with which e2d reports a revert', async () => {
+  const { run, put, copyMachines } = await historyWorld();
+  const store = storeOf(run.world);
+  const hasClaim = () => store.snapshots.some(({ record }) => claimsRevert(record, store));
   const revert = copyMachines();
   await put({ undone: '1', too: '2' });
-  expect(claimsRevert(JSON.stringify(status()?.warnings))).toBe(false);
+  expect(hasClaim()).toBe(false);
   await revert();
   await run.pass(20_000);
-  expect(claimsRevert(JSON.stringify(status()?.warnings))).toBe(true);
+  expect(hasClaim()).toBe(true);
 });

@@ -41,10 +41,6 @@ export class DamagedMembersChecker implements BackupChecker {
     return this.#rules.isUnnamed;
   }
 
-  onWarning(message: string): void {
-    this.#rules.onWarning(message);
-  }
-
   onStoreChange(change: StoreChange, writer: BackupMachine): void {
     const { damage, store, original, time } = this.#world;
     damage.observe(original.cluster.dataDirs, time.nowMs());
