@@ -10,7 +10,7 @@ export const revertFlags = {
     help: 'run the undo, and print only its kubectl patches on standard output',
   }),
   overwrite: option(toggle, {
-    help: 'also revert keys that were changed again since, and discard those changes',
+    help: 'also undo keys that were changed again since, and discard those changes',
   }),
   'delete-created': option(toggle, {
     help: 'delete the keys that the action created, unless they have changed or belong to Kubernetes',

@@ -27,7 +27,7 @@ import { keyAsJson, line, section } from '../snapshot/render-keys.ts';
 import { describeAction } from './describe-action.ts';
 import { describeWayBack } from './way-back.ts';
 
-/** Reverts the actions with some IDs, or the selected writes of a period. */
+/** Undoes the actions with some IDs, or the selected writes of a period. */
 export async function revert(
   target: readonly string[] | Period,
   given: Selector,
@@ -100,7 +100,7 @@ export async function revert(
       const backup = await awaitLaterChanges(selector, waitMs, context);
       return readUndoSource({ writes, endMs: Infinity }, selector, backup, cancelled);
     },
-    summary: (count) => `Reverted ${countOf(count, 'key')}`,
+    summary: (count) => `Undid ${countOf(count, 'key')}`,
     epilogue: (keys) => describeWayBack(keys, given, invocation),
   };
   return applyKeys(task, context);

@@ -15,7 +15,7 @@ import { listFlags, printActions } from './list.ts';
 import { revert } from './revert.ts';
 import { revertFlags } from './revert-flags.ts';
 
-/** Lists recent actions, or reverts those that the arguments name. */
+/** Lists recent actions, or undoes those that the arguments name. */
 export async function run(given: Invocation): Promise<number> {
   const listed = await readListedKeys(given);
   const [first = '', ...rest] = given.args;

@@ -22,7 +22,7 @@ const droppedFlags = [
 ];
 
 /**
- * Gives the command that reverts an undo, because the list may fold its writes away as routine.
+ * Gives the command that takes back an undo, because the list may fold its writes away as routine.
  * There is none if the undo only created Kubernetes objects or cancelled a deletion, because no
  * undo deletes an object (S39).
  */
@@ -37,7 +37,7 @@ export function describeWayBack(
   if (written.every(isNewObject) || written.some(cancelsDeletion)) return '';
   const oneWay = written.find(({ isOneWay }) => isOneWay);
   if (oneWay !== undefined)
-    return `e2d cannot revert this undo for ${printableKey(oneWay.key)}. Use kubectl for that.\n`;
+    return `e2d cannot take back this undo for ${printableKey(oneWay.key)}. Use kubectl for that.\n`;
   const revisions = [...new Set(written.map(({ writtenAt }) => Number(writtenAt)))];
   revisions.sort((a, b) => a - b);
   const [first, last] = [revisions[0], revisions.at(-1)];
@@ -57,5 +57,5 @@ export function describeWayBack(
     revisions.length > last - first
       ? ''
       : 'Other clients also wrote in that period, so check each key in the preview.\n';
-  return `To revert this undo: ${command}\n${caution}`;
+  return `To take back this undo: ${command}\n${caution}`;
 }

@@ -44,7 +44,7 @@ export async function checkDependents(
     key.startsWith(`${root}/${resources.claims}/`),
   );
   const refuse = (planned: PlannedKey, problem: string) => {
-    const verb = planned.live === undefined ? 'restore' : 'revert';
+    const verb = planned.live === undefined ? 'restore' : 'undo';
     const message = `${problem} To ${verb} it anyway, pass --force.`;
     refuseUnlessForced(planned, { reason: 'dependent-missing', message }, options);
   };

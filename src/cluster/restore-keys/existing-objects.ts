@@ -233,8 +233,8 @@ async function planPatch(existing: Existing, outcome: Outcome, options: RestoreO
   // S20: a patch has the old and the new data.
   const isHidden = object.kind === 'Secret' && !options.showsSecrets;
   const message = isHidden
-    ? `${cause} To get the kubectl patch that reverts it, which shows the Secret's data, pass --show-secrets.`
-    : `${cause} A kubectl patch reverts only the fields of this action.`;
+    ? `${cause} To get the kubectl patch that undoes it, which shows the Secret's data, pass --show-secrets.`
+    : `${cause} A kubectl patch undoes only the fields of this action.`;
   const command = isHidden ? undefined : patchCommand(resource, object, changes);
   planned.patch = { message, command, laterChange, before: object, after: target };
 }

@@ -179,8 +179,8 @@ export async function undoAccidents(plane: ControlPlane): Promise<() => Promise<
   expect(ofApply).toMatch(/- +value: wrong\n +\+ +value: good\n/);
   // Three namespaces with three objects each, and the four roles.
   expect(ofPrune.match(/^ {2}\/registry\//gm), ofPrune).toHaveLength(16);
-  expect(ofApply).toContain('To revert this undo: e2d undo');
-  expect(ofPrune).not.toContain('To revert this undo');
+  expect(ofApply).toContain('To take back this undo: e2d undo');
+  expect(ofPrune).not.toContain('To take back this undo');
   expect(ofOneOffs).toContain('it will run again');
   expect(ofStuck).toMatch(/cancels its deletion.*undo\.test\/cleanup/);
   expect(ofClaim).toContain('Finalizers may already have destroyed');

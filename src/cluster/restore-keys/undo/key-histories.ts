@@ -214,7 +214,7 @@ async function keepEdit(event: StoredEvent, history: KeyHistory): Promise<boolea
   return true;
 }
 
-/** Keeps the versions around each write of the mistake, so that only its own fields are reverted. */
+/** Keeps the versions around each write of the mistake, so that only its own fields are undone. */
 function recordEdit(
   history: KeyHistory,
   { isOwn, previous }: { readonly isOwn: boolean; readonly previous: StoredValue | undefined },

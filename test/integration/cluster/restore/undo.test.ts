@@ -80,7 +80,7 @@ test('S39: undoes a burst among ordinary writes, and keeps the later updates', a
     /^(\S+) .* !! deleted 14 keys .* changed 26 keys under \/shop\/items\/$/m.exec(out) ?? [];
   expect(out.split('\n').length, out).toBeLessThan(10);
   const result = await undo(id, '--yes');
-  expect(result).toMatchObject({ exit: 1, out: 'Reverted 34 keys, skipped 0, and refused 6.\n' });
+  expect(result).toMatchObject({ exit: 1, out: 'Undid 34 keys, skipped 0, and refused 6.\n' });
   expect(result.err).toMatch(
     new RegExp(`/shop/items/30  \\(written at \\S+, revision ${header.revision}\\)`),
   );
@@ -118,7 +118,7 @@ test('an undo asks first, can be repeated after an interruption, and can be undo
   });
   expect(await undo(id, '--yes')).toMatchObject({
     exit: 1,
-    out: 'Reverted 71 keys, skipped 128, and refused 1.\n',
+    out: 'Undid 71 keys, skipped 128, and refused 1.\n',
   });
   expect(Object.values(await valuesOf('/many/')).sort()).toEqual([
     ...Array(199).fill('good'),
@@ -158,7 +158,7 @@ test('an undo takes back the removal of a lease, and the addition of one', async
     (await etcd.getAll().prefix('/leases/').exec()).kvs.map((pair) => pair.lease);
   expect(await leases()).toEqual([lease, '0']);
 
-  const [, wayBack = ''] = /^To revert this undo: e2d (.*)$/m.exec(err) ?? [];
+  const [, wayBack = ''] = /^To take back this undo: e2d (.*)$/m.exec(err) ?? [];
   expect(wayBack).not.toMatch(/--yes|--etcd-endpoints/);
   expect(await callE2d(...wayBack.split(' '), '--yes')).toMatchObject({ exit: 0 });
   expect(await leases()).toEqual(['0', lease]);

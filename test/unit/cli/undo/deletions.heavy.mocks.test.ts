@@ -150,7 +150,7 @@ describe('S39: a good edit', () => {
   ])('stays if it was made during a deletion that %s', async (_, changes) => {
     const { undo, written } = await clusterAfter(old, changes);
     expect((await undo('10..11', '--overwrite', '--dry-run')).text).toContain('will be discarded');
-    const text = expect.not.stringContaining('revert this undo');
+    const text = expect.not.stringContaining('take back this undo');
     expect(await undo('10..11', '--yes')).toMatchObject({ exit: 0, text });
     expect(JSON.parse(written[key] ?? '')).toEqual(JSON.parse(both));
   });
@@ -217,7 +217,7 @@ test('an undo prints no way back that would be refused', async () => {
       { 1: change(key, set(0)) },
     );
     const { exit, text } = await undo('10..11', '--yes');
-    expect([exit, text.includes('To revert this undo')], text).toEqual([
+    expect([exit, text.includes('To take back this undo')], text).toEqual([
       0,
       whenScaled === 'Retain',
     ]);

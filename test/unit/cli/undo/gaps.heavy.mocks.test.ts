@@ -188,7 +188,7 @@ test('S39: a key that a client creates and deletes after the preview stays delet
     liveEvents.push(putOf('/a', 'new', { version: 1 }), del('/a'));
   });
   const result = await undo('10..12', '--prefix', '/', '--overwrite');
-  expect(result).toMatchObject({ exit: 1, out: 'Reverted 1 key, skipped 0, and refused 1.\n' });
+  expect(result).toMatchObject({ exit: 1, out: 'Undid 1 key, skipped 0, and refused 1.\n' });
   // S37: no command is offered that would discard the client's write.
   expect(result.err).toContain('Another run with --overwrite would discard them');
   expect(result.err).not.toMatch(/e2d undo .*--overwrite/);
