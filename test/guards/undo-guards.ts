@@ -208,6 +208,16 @@ export const undoGuards: readonly Guard[] = [
     caughtBy: { file: ofObjects, test: 'because its replicas may change' },
   },
   {
+    id: 'S39-encrypted-set-without-claims',
+    rule: 'S39',
+    guard: 'an encrypted StatefulSet needs its deleted claims, also if they are not selected',
+    prevents: 'A database starts on new, empty volumes.',
+    file: 'src/cluster/restore-keys/check-dependents.ts',
+    find: '[...claimKeys, ...deletedClaims]',
+    without: 'claimKeys',
+    caughtBy: { file: ofObjects, test: 'stays away if its deleted claim is not selected' },
+  },
+  {
     id: 'S39-missing-version',
     rule: 'S39',
     guard: 'an object is refused in a version that its definition lacks',

@@ -54,10 +54,10 @@ export async function checkDependents(
       planned.isOneWay = true;
       refuse(planned, encryptedSetProblem);
     }
-    const { storedAt = Infinity } = options.outcomes?.get(planned.key) ?? {};
-    const { lost, unclear } = await checkClaims(planned, storedAt, {
+    const { storedAt = Infinity, deletedClaims } = options.outcomes?.get(planned.key) ?? {};
+    const { lost, unclear, isUnselected } = await checkClaims(planned, storedAt, {
       objects,
-      claimKeys,
+      claimKeys: deletedClaims ? [...new Set([...claimKeys, ...deletedClaims])] : claimKeys,
       cluster,
       root,
     });
@@ -65,9 +65,12 @@ export async function checkDependents(
     if (lost.length > 0) {
       const claims =
         lost.length > 1 ? `${lost[0]} and ${lost.length - 1} more are` : `${lost[0]} is`;
+      const remedy = isUnselected
+        ? ' Select its claims too, with an ID or a period that has their deletion.'
+        : '';
       refuse(
         planned,
-        `Its pods would start on new, empty volumes, because the claim ${claims} deleted, and not restored.`,
+        `Its pods would start on new, empty volumes, because the claim ${claims} deleted, and not restored.${remedy}`,
       );
     }
     for (const key of options.outcomes?.get(planned.key)?.effects ?? []) {
@@ -105,6 +108,10 @@ const encryptedSetProblem =
   'It is encrypted, so e2d cannot see whether its replicas would change. More pods may start on ' +
   'empty volumes, and with fewer, Kubernetes may delete claims. Check its claims, and correct it with kubectl.';
 
+const unseenClaimsWarning =
+  'It is encrypted, so e2d cannot see whether it has claims. If they were deleted, restore them ' +
+  'with it, or its pods start on new, empty volumes.';
+
 function isEncryptedEdit({ key, stored, live }: PlannedKey, root: string): boolean {
   if (live === undefined || !key.startsWith(`${root}/${resources.statefulSets}/`)) return false;
   return (stored.encryptionKey ?? live.encryptionKey) !== undefined;
@@ -137,6 +144,8 @@ async function checkClaims(
   if (!set.key.startsWith(`${root}/${resources.statefulSets}/`)) return { lost, unclear };
   const prefix = `${root}/${resources.claims}/${parseObjectKey(set.key, root)?.namespace}/`;
   const mounts = set.mounts ?? (await formerClaims(set, namesUnder(prefix, claimKeys)));
+  if (mounts.length === 0 && set.live === undefined && set.stored.encryptionKey !== undefined)
+    addWarning(set, unseenClaimsWarning);
   const live = await cluster.read(mounts.map((name) => prefix + name));
   for (const name of mounts) {
     const key = prefix + name;
@@ -154,7 +163,7 @@ async function checkClaims(
     const writtenAt = Number((isStored ? planned.stored : found)?.modRevision);
     if (claim?.encryptionKey !== undefined && writtenAt > storedAt) unclear.push(name);
   }
-  return { lost, unclear };
+  return { lost, unclear, isUnselected: lost.some((name) => !objects.has(prefix + name)) };
 }
 
 function namesUnder(prefix: string, keys: readonly string[]): readonly string[] {

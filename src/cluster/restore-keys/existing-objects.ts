@@ -79,6 +79,9 @@ export async function planExistingObject(
   const outcome = options.outcomes?.get(key);
   if (isReplaced && !isExplicit(key) && isReplaceable(resource, stored.object)) {
     planned.verdict = skip('recreated');
+  } else if (isConflict && isReplaced && hasOldVolume(existing) && !isMarkedForDeletion(live)) {
+    planned.verdict = skip('unchanged');
+    addWarning(planned, 'A new claim has its name, and is bound to its old volume, so that stays.');
   } else if (isMarkedForDeletion(live) || (isReplaced && isBoundByUid(resource))) {
     // The old object returns as a whole.
     if (resource === resources.definitions) checkHarm(existing, old, options);
@@ -97,6 +100,11 @@ export async function planExistingObject(
   } else {
     await planWrite(existing, options);
   }
+}
+
+function hasOldVolume({ resource, old, object }: Existing): boolean {
+  if (resource !== resources.claims || fieldAt(object, 'status', 'phase') !== 'Bound') return false;
+  return fieldAt(object, 'spec', 'volumeName') === fieldAt(old, 'spec', 'volumeName');
 }
 
 function newClaimMessage(claim: PlannedKey): string {

@@ -100,8 +100,12 @@ export interface Outcome {
   readonly withEdits?: StoredValue;
   /** The revision at which its most recent deletion began, if the action wrote it before that. */
   readonly deletedAt?: number;
-  /** It is encrypted, and was written shortly before its deletion. */
+  /** It is encrypted, and its stored value may be from after its deletion began. */
   readonly mayBeMarked?: boolean;
+  /** It is encrypted, and was written again after its mark. That may have been an edit. */
+  readonly mayBeEdited?: boolean;
+  /** It is an encrypted StatefulSet, and these claims of its namespace were deleted with it or later. */
+  readonly deletedClaims?: readonly string[];
   /** The last revision at which the key had its stored value. */
   readonly storedAt?: number;
 }

@@ -41,6 +41,9 @@ const permanentWarning = 'Its lease has expired. It is written without one, so i
 const effectWarning =
   'It was deleted soon after the edit of its owner. If that was on purpose, delete it again afterwards.';
 const editedWarning = 'It was changed while it was being deleted, and that change stays.';
+const unseenEditWarning =
+  'It is encrypted, and was written again while it was being deleted. That write is discarded. ' +
+  'If it was a good edit, make it again.';
 const sweptWarning =
   'Its deletion is cancelled, but Kubernetes may still be emptying it. The undo waits for that, ' +
   'and also restores what is deleted meanwhile.';
@@ -112,6 +115,9 @@ export async function planKeys(
     if (isPut && outcome?.isEffect) addWarning(one, effectWarning);
     if (isPut && outcome?.withEdits && !options.overwrite) addWarning(one, editedWarning);
     if (isPut && outcome?.mayBeMarked) addWarning(one, markedWarning(one));
+    if (isPut && outcome?.mayBeEdited) addWarning(one, unseenEditWarning);
+    // An undo of this write would bring back the hidden mark.
+    if (isPut && outcome?.isMarked && one.live?.encryptionKey !== undefined) one.isOneWay = true;
     if (isStillSwept(one, options)) addWarning(one, sweptWarning);
   }
   for (const one of planned.filter(cancelsDeletion))

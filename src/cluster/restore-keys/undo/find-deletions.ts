@@ -52,7 +52,7 @@ export class Deletions {
   readonly steps = new Map<string, readonly number[]>();
   /** The revisions of encrypted writes that are marked for deletion. */
   readonly hiddenMarks = new Set<number>();
-  /** Objects whose last write may be such a mark, if they are encrypted. */
+  /** Objects whose mark may be earlier than `steps` says, if they are encrypted. */
   readonly mayBeMarked = new Set<string>();
   readonly #span: Span;
   readonly #root: string;
@@ -108,8 +108,7 @@ export class Deletions {
       } else if (isDeleted && earlier === undefined) {
         const mayFollowMark = event.kind === 'delete' && isAlone;
         if (mayFollowMark && isProtected && previous !== undefined) this.#addMark(key, previous);
-        else if (mayFollowMark && (isProtected || previous !== undefined))
-          this.mayBeMarked.add(key);
+        if (mayFollowMark && (isProtected || previous !== undefined)) this.mayBeMarked.add(key);
         this.#addStep(key, revision);
       }
     }

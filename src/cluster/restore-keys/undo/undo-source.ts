@@ -152,13 +152,16 @@ export async function readUndoSource(
     const value = history?.before ?? history?.created;
     if (history === undefined || value === undefined) continue;
     const { digest, isMarked, laterChange, before, edits, withEdits, deletedAt } = history;
-    const isUnclear =
-      mayBeMarked.has(key) &&
-      history.revisions.length === 1 &&
-      !!before?.encryptionKey &&
-      value.version > 1;
-    const unmarked = isUnclear ? await readBeforeMark(key, value, root, context) : undefined;
-    values.set(key, unmarked ?? value);
+    const isEncrypted = before?.encryptionKey !== undefined;
+    const hasOneStep = history.revisions.length === 1;
+    const { resource = '', namespace } = parseObjectKey(key, root) ?? {};
+    // With a second finalizer, the last write of a claim is not the one that marked it.
+    const isUnclear = mayBeMarked.has(key) && isEncrypted && (hasOneStep || isBoundByUid(resource));
+    const isLastWrite = isUnclear && hasOneStep && value.version > 1;
+    const stored = (isLastWrite && (await readBeforeMark(key, value, root, context))) || value;
+    const marks = history.revisions.filter((revision) => hiddenMarks.has(revision));
+    const claimsPrefix = `${root}/${resources.claims}/${namespace}/`;
+    values.set(key, stored);
     outcomes.set(key, {
       digest,
       isMarked,
@@ -168,7 +171,12 @@ export async function readUndoSource(
       ...(edits && { edits, effects: effects.get(key) }),
       ...(withEdits && { withEdits }),
       ...(deletedAt !== undefined && deletedAt !== history.revisions[0] && { deletedAt }),
-      ...(isUnclear && !unmarked && { mayBeMarked: true }),
+      ...(isUnclear && stored.version > 1 && { mayBeMarked: true }),
+      ...(marks.length > 1 && { mayBeEdited: true }),
+      ...(isEncrypted &&
+        resource === resources.statefulSets && {
+          deletedClaims: [...written.keys()].filter((one) => one.startsWith(claimsPrefix)),
+        }),
       ...(allEffects.has(key) && { isEffect: true }),
       ...(sweeping.has(key) && { isSweeping: true }),
       ...(before?.object && { storedAt: (history.revisions[0] ?? first) - 1 }),

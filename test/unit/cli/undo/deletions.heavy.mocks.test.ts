@@ -105,8 +105,48 @@ describe('S39: an encrypted object', () => {
         9: del(secret),
       },
     );
-    expect(await undo('10..11', '--yes')).toMatchObject({ exit: 0 });
+    const text = expect.stringMatching(/1 key.*That write is discarded.*\n.*secrets\/a\/pw\n/);
+    expect(await undo('10..11', '--yes')).toMatchObject({ exit: 0, text });
     expect(written).toEqual({ [namespace]: active, [claim]: bound, [secret]: bound });
+  });
+
+  test('is not offered its mark again after an interrupted undo', async () => {
+    const { undo } = await clusterAfter(
+      { [claim]: bound },
+      { 1: change(namespace, terminating), 6: change(claim, marked), 9: change(namespace, active) },
+    );
+    const text = expect.stringContaining(`cannot take back this undo for ${claim}`);
+    expect(await undo('10..11', '--yes')).toMatchObject({ exit: 0, text });
+  });
+
+  test.each([3, 5_000])(
+    'that is a claim with a second finalizer returns with a warning, after %i seconds',
+    async (second) => {
+      const changes = { 1: change(claim, marked), 2: change(claim, encrypted('one finalizer')) };
+      const { undo } = await clusterAfter({ [claim]: bound }, { ...changes, [second]: del(claim) });
+      expect((await undo('12..13', '--yes')).text).toContain(`--key ${claim} --at 10 --overwrite`);
+    },
+  );
+
+  describe('that is a StatefulSet', () => {
+    const [set, own] = ['/registry/statefulsets/a/db', `${claim}-db-0`];
+    const before = { [set]: bound, [own]: bound, [claim]: bound };
+
+    test('returns only with the claims that were deleted after it', async () => {
+      const changes = { 1: del(set), 2: del(own), 3: del(claim) };
+      const { undo, written } = await clusterAfter(before, changes);
+      const text = expect.stringMatching(/claim data-db-0 is deleted.*Select its claims too/);
+      expect(await undo('10..11', '--yes')).toMatchObject({ exit: 1, text });
+      expect(written).toEqual({});
+      expect(await undo('10..12', '--yes')).toMatchObject({ exit: 0 });
+      expect(Object.keys(written).sort()).toEqual([own, set]);
+    });
+
+    test('gets a warning if e2d knows of no claim', async () => {
+      const { undo } = await clusterAfter(before, { 1: del(own), 2: del(set) });
+      const text = expect.stringContaining('cannot see whether it has claims');
+      expect(await undo('11..12', '--yes')).toMatchObject({ exit: 0, text });
+    });
   });
 
   test('that a scale-down may have given up keeps the StatefulSet from scaling up', async () => {
@@ -184,6 +224,20 @@ describe('S39: a good edit', () => {
     expect(patched.text).toMatch(/"kubectl edit".*left 1 for kubectl to patch/s);
     expect(patched.text).not.toContain('/data/b');
   });
+});
+
+test.each([
+  ['Bound', 0],
+  ['Pending', 1],
+])('a new claim that names the old volume, and is %s, exits with %i', async (phase, exit) => {
+  const key = '/registry/persistentvolumeclaims/a/a';
+  const spec = { volumeName: 'old' };
+  const { undo, written } = await clusterAfter(
+    { [key]: objectOf({ spec }) },
+    { 1: del(key), 20: putOf(key, objectOf({ spec, status: { phase } }, { uid: 'new' })) },
+  );
+  expect(await undo('10..11', '--yes')).toMatchObject({ exit });
+  expect(written).toEqual({});
 });
 
 test('a period finds a named object that Kubernetes deleted later because of it', async () => {

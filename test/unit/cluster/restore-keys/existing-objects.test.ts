@@ -508,3 +508,14 @@ test('the APIService of a definition is left to the API server', async () => {
   const { outcome } = await plan({ [own!]: { metadata: { labels } }, [other!]: {} });
   expect([own!, other!].map(outcome)).toEqual(['recreated', 'create']);
 });
+
+test('S39: an encrypted StatefulSet stays away if its deleted claim is not selected', async () => {
+  const set = 'statefulsets/shop/db';
+  const deletedClaims = ['/registry/persistentvolumeclaims/shop/data-db-0'];
+  const deleted = { ...(await outcomeOf(set, encrypted, encrypted)), digest: null, deletedClaims };
+  const outcomes = new Map([[`/registry/${set}`, deleted]]);
+  const live = { 'statefulsets/other/db': encrypted };
+  expect((await plan({ [set]: encrypted }, live, { outcomes })).outcome(set)).toBe(
+    'dependent-missing',
+  );
+});
