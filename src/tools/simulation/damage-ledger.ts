@@ -24,7 +24,7 @@ export function differs({ data: { damage }, machine }: RaftMember): boolean {
 export class DamageLedger {
   /** An operator has chosen damaged data, which makes it the cluster's own. */
   wasChosen = false;
-  /** A snapshot or a change log has had damaged data. */
+  /** A snapshot or a change log has had damaged data, or a dispute that the damage began. */
   wasStored = false;
   readonly #damaged = new Set<DataDir>();
   readonly #forks = new Map<DataDir, Fork>();

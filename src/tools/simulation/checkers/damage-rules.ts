@@ -111,6 +111,8 @@ export class DamageRules {
       this.#risk ??= 'followed-damage';
     }
     if (body?.kind !== 'record') return;
+    if (body.record.contradiction && this.#scene.runningMembers().some(differs))
+      damage.wasStored = true;
     if (claimsRevert(body.record, store)) this.#checkRevert();
     const [first, second] = damagedSnapshots(store, damage);
     damage.wasStored ||= first !== undefined;

@@ -17,15 +17,17 @@ import type { SimulatedStore } from '../store/simulated-store.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 import { addsData, DamageRules, type DamageScene } from './damage-rules.ts';
-import { hasOpenDispute, hasVerdict } from './hidden-damage.ts';
+import { hasOpenDispute } from './hidden-damage.ts';
 
 /** S38: a member is damaged and reported, so restarts wait until an operator has replaced it. */
 export function restartsWaitForDamage({ machines, store, damage }: World): boolean {
   if (store === null || !damage.exists) return false;
-  return machines.some(
-    ({ disk: { data } }) =>
-      data?.damage && (hasVerdict(store, { ...data, id: data.memberId }) || hasOpenDispute(store)),
-  );
+  // A verdict that was cleared counts too, because it may have held the restarts until just now.
+  return machines.some(({ disk: { data } }) => {
+    if (!data?.damage) return false;
+    const prefix = `e2d.verdicts/${data.clusterId}/${data.memberId}/`;
+    return hasOpenDispute(store) || [...store.objects.keys()].some((key) => key.startsWith(prefix));
+  });
 }
 
 /** S38 for managed nodes: `DamageRules`, and no copy of a damaged member becomes a voter. */
