@@ -83,6 +83,7 @@ interface Remembered {
   /** Likewise, but only the edits of an object, and not the changes of its status. */
   readonly editsMs?: readonly number[];
   readonly content: ValueContent | undefined;
+  readonly bytes?: number;
   /** It is kept after the object's deletion. */
   readonly uid?: string | undefined;
   readonly isLeased?: boolean;
@@ -197,7 +198,7 @@ export class WriteClassifier {
       else if (isGivenUp) role = { is: 'consequence', cause: set };
       else if (lateEditor !== null) role = byWriter(lateEditor);
       else if (!content || content.markedAt) role = this.#ofDeletion(key, object, content, seen);
-      else role = this.#ofPut(object, content, previous, kind === 'create', seen);
+      else role = this.#ofPut(object, content, previous, { kind, bytes }, seen);
       const isEdit = object && kind === 'change' && !content?.markedAt && role.is === 'step';
       const editsMs = [...(isEdit ? [this.#nowMs] : []), ...(previous?.editsMs ?? [])];
       // A heartbeat would keep its writer's action open, and hide all else that it writes.
@@ -233,6 +234,7 @@ export class WriteClassifier {
         timesMs,
         editsMs: editsMs.slice(0, routineWrites),
         content,
+        bytes,
         uid: content ? content.uid : previous?.content?.uid,
         isLeased,
         isRoutineDeletion,
@@ -315,10 +317,11 @@ export class WriteClassifier {
   #ofPut(
     object: ObjectKey,
     content: ValueContent,
-    { content: previous, uid }: Partial<Remembered> = {},
-    isCreated: boolean,
+    { content: previous, uid, bytes: earlierBytes = 0 }: Partial<Remembered> = {},
+    { kind, bytes }: Pick<Write, 'kind' | 'bytes'>,
     seen: WriteTimeRange,
   ): Role {
+    const isCreated = kind === 'create';
     // Only a restore creates an object that is old already, or has the UID of a deleted one.
     const isOld = seen.fromMs - Date.parse(content.createdAt ?? '') > memoryMs;
     if (isCreated && (isOld || (uid !== undefined && uid === content.uid))) return byRestore;
@@ -335,7 +338,10 @@ export class WriteClassifier {
     if (isCreated ? content.hasController : isOfStatus) return routine;
     const writer = likelyWriter(content.ofContent ?? null, previous?.ofContent ?? null, seen);
     if (writer === null) return unknown;
-    return isController(writer) ? routine : byWriter(writer);
+    if (!isController(writer)) return byWriter(writer);
+    // A removal gives no manager a new time, so it may be anyone's, just after a controller's write.
+    const isRemoval = bytes < earlierBytes && content.ofContent?.atMs === previous?.ofContent?.atMs;
+    return isRemoval ? unknown : routine;
   }
 
   #recall(key: string): Remembered | undefined {

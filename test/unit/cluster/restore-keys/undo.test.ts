@@ -175,6 +175,14 @@ test.each<[string, [second: number, StoredEvent][], string[]]>([
     ['unknown 2'],
   ],
   [
+    'a removal is not taken for a recent write of a controller',
+    [
+      [0, update('persistentvolumes/a', { ...by('kube-controller-manager', 0), spec: ['ro'] })],
+      [1, update('persistentvolumes/a', { ...by('kube-controller-manager', 0), spec: [] })],
+    ],
+    ['unknown 2'],
+  ],
+  [
     'two writers at the same time are told apart, and S39: the writer of an encrypted object stays unknown',
     [
       [0, update('configmaps/a/b', by('one', 0))],
