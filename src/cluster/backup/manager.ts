@@ -126,7 +126,11 @@ export class StoreManager implements SnapshotManager {
       onChanged: () => this.#watch.readSoon(),
     });
     const changes = new ContinuousBackup({ ...deps, files, reader, arbiter, open });
-    const onTaken = (record: SnapshotRecord) => this.#recordNewest(record);
+    const onTaken = (record: SnapshotRecord) => {
+      // S38: each read lets the writer compare the other members with it.
+      if (record.isUnconfirmed) this.#watch.readSoon();
+      return this.#recordNewest(record);
+    };
     this.memory = memory;
     this.#reader = reader;
     this.#continuousBackup = changes;
