@@ -11,6 +11,7 @@ import {
   contradicts,
   damagedSnapshots,
   hasOpenDispute,
+  hasVerdict,
 } from './hidden-damage.ts';
 
 /** Members with the same applied index and different revisions are named within this time. */
@@ -202,7 +203,13 @@ export class DamageRules {
     const hasSecond = this.#scene
       .reachableVoters()
       .some((one) => !differs(one) && one.machine.history.compactedAt <= revision);
-    return this.#wasAlone || !hasSecond || damage.hasTwins ? 'uncontradicted-damage' : null;
+    // A dispute needs two histories, and without a majority either member may supply the first.
+    const voters = this.#scene.reachableVoters();
+    const lacksMajority = voters.filter((one) => !differs(one)).length < 2;
+    const isFirst =
+      intactSnapshots(store).length === 1 && voters.some((one) => hasVerdict(store, one));
+    const isUndecided = !hasSecond || (isFirst && lacksMajority);
+    return this.#wasAlone || isUndecided || damage.hasTwins ? 'uncontradicted-damage' : null;
   }
 }
 
