@@ -286,3 +286,8 @@ test('a backup that ends with keys that the cluster never had is unsafe', async 
   await new CatchUpChecker(world, (rule) => void rules.push(rule)).finish();
   expect(rules).toContain('S26');
 });
+
+test('S38: two first snapshots of members that differ show no revert', async () => {
+  const { violations } = await runBackupScenario(drawBackupScenario(43_000_066));
+  expect(violations).toEqual([]);
+});

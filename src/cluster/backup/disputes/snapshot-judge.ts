@@ -44,7 +44,10 @@ interface Scanned {
   readonly end: StoredEnd | null;
 }
 
-export type SnapshotJudgement = Pick<SnapshotRecord, 'contradiction' | 'isUnconfirmed'>;
+export interface SnapshotJudgement extends Pick<SnapshotRecord, 'contradiction' | 'isUnconfirmed'> {
+  /** Another member has other keys, but the backup has no history to dispute yet. */
+  readonly hasRival?: boolean;
+}
 
 /**
  * S38: judges a snapshot before it becomes visible, and throws `DamagedMemberError` to prevent that.
@@ -78,7 +81,7 @@ export async function judgeSnapshot(
       : ((snapshot && (await member.arbiter.confirm(snapshot))) ?? 'unconfirmed');
   await member?.arbiter.noteRead(member.endpoint, signal);
   const doubt = second === 'confirmed' ? {} : ({ isUnconfirmed: true } as const);
-  if (snapshotId === undefined) return doubt;
+  if (snapshotId === undefined) return { ...doubt, hasRival: typeof second === 'object' };
   if (typeof second === 'object')
     return { contradiction: { ...second, isRevert: judged?.isRevert ?? false, snapshotId } };
   if (!judged || (judged.isRevert && !judged.isDisputed)) return doubt;

@@ -109,12 +109,14 @@ export class SnapshotScan {
     const isOtherHistory =
       differs || contradiction !== undefined || verdict?.succession.followsRestore === true;
     if (keys !== null) onScanned?.(keys, this.#from);
+    // S38: if the members differ, the earlier lineage may have another member's keys without a revert.
+    const { followsRestore: _, ...withoutRestore } = verdict?.succession ?? {};
     return {
       proof: { ...range, ...(run !== undefined && { run }) },
       isOtherHistory,
       contradiction,
       isUnconfirmed: judged.isUnconfirmed === true && votersOf(record.members).length > 1,
-      succession: verdict?.succession,
+      succession: verdict && judged.hasRival ? withoutRestore : verdict?.succession,
       keyCount: keys?.keyCount ?? null,
     };
   }
