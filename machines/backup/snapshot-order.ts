@@ -39,6 +39,8 @@ export function byHistory({ record: a, id }: E2dEntry, { record: b, id: other }:
     b.raftTerm - a.raftTerm ||
     b.revision - a.revision ||
     b.raftIndex - a.raftIndex ||
+    // The snapshot that records a contradiction is the first of its history.
+    (a.contradiction ? 1 : 0) - (b.contradiction ? 1 : 0) ||
     (id < other ? 1 : -1)
   );
 }
