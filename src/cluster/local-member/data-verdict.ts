@@ -49,6 +49,10 @@ export function dataVerdicts(
   let verdict: DataVerdict | null = null;
   let dueMs: number | null = null;
   let deferredChecks = 0;
+  let comparedVoters: ComparisonResources['voters'] = [];
+  /** Removing a member may have ended the dispute. No voter is known while probes fail. */
+  const hasLostVoter = ({ voters } = resources) =>
+    voters.length > 0 && comparedVoters.some(({ id }) => !voters.some((one) => one.id === id));
   /** S36: hashing can fail a probe, and the next probe must not start a second comparison. */
   let isComparing = false;
   /**
@@ -68,7 +72,7 @@ export function dataVerdicts(
     await host.dispute?.write([...possibleCopies]);
   };
   const compare = async (probe: OwnProbe) => {
-    isComparing = true;
+    [isComparing, comparedVoters] = [true, resources.voters];
     // If no member responds now, the next comparison may succeed.
     const compared = await runComparison(resources, probe, signal).catch(() => null);
     const answer = await askBackup(resources, { compared, probe }, signal);
@@ -108,7 +112,8 @@ export function dataVerdicts(
     const { alarms, linearizable, databaseBytes } = probe;
     const busy = isComparing && databaseBytes !== undefined ? { isComparing } : {};
     const isDeferred = resources.hasYetToCompare === true && linearizable === 'ok';
-    const isDue = dueMs === null || clock.nowMs() >= dueMs;
+    const isOutdated = verdict !== null && isUndecided(verdict) && hasLostVoter();
+    const isDue = dueMs === null || clock.nowMs() >= dueMs || isOutdated;
     if (!alarms.includes('corrupt') && !isDeferred) {
       // S36: any node's hashing fails probes. If that reset the delay, the nodes would never stop.
       const mayBeHashing = databaseBytes !== undefined && linearizable !== 'ok';

@@ -71,7 +71,17 @@ function lateComparison(
     resources.host.snapshots = { examine };
     return examine;
   };
-  return { look, backupSays, hashes, hashed, recordCompared, dispute, verdictAt, stopped };
+  return {
+    look,
+    backupSays,
+    hashes,
+    hashed,
+    recordCompared,
+    dispute,
+    verdictAt,
+    stopped,
+    resources,
+  };
 }
 
 test('S2: a late comparison finishes once a majority reports the same hash', async () => {
@@ -85,6 +95,17 @@ test('S2: a late comparison finishes once a majority reports the same hash', asy
   hashes['c'] = 7;
   expect(await look(3_600_000)).toMatchObject({ goesOn: false });
   expect(recordCompared, 'for the next e2d').toHaveBeenCalledOnce();
+});
+
+test('S38: a dispute is compared again as soon as one of its members has left', async () => {
+  const { look, hashes, resources } = lateComparison({ a: 7, b: 8, c: 9 });
+  const { voters } = resources;
+  await look(0);
+  Object.assign(hashes, { b: 7, c: 7 });
+  resources.voters = [];
+  expect((await look(1)).dataVerdict, 'S36: a probe has failed').toEqual({ kind: 'disputed' });
+  resources.voters = voters.slice(0, 2);
+  expect(await look(1)).toEqual({ goesOn: false });
 });
 
 test('S2: a member that was sent the leader’s database does not count in outvoting another', async () => {
