@@ -16,7 +16,7 @@ import type { MemberId } from '../../../../machines/facts.ts';
 import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import { untilAborted } from '../../../adapters/object-stores/retry.ts';
-import { deadline } from '../../../base/clock/deadline.ts';
+import { deadline, linkedTo } from '../../../base/clock/deadline.ts';
 import { contradicts, type Objection, readLineage } from '../digests/compare-history.ts';
 import type { KeyDigests } from '../digests/key-digests.ts';
 import type { StoredEnd } from '../digests/stored-end.ts';
@@ -61,6 +61,14 @@ interface Inquiry extends Bounds {
   readonly readUntil?: AbortSignal;
 }
 
+interface Unvouched extends Bounds {
+  readonly endpoint: EtcdEndpoint;
+  readonly keys: KeyDigests;
+  readonly sizeBytes: number;
+}
+
+type Confirmation = 'confirmed' | 'unconfirmed' | NewHistory;
+
 export interface Examination extends Evidence {
   readonly judgement: Judgement;
   /** The last verified revision of the backup, at which the members were compared. */
@@ -98,12 +106,13 @@ export class Arbiter {
   /** Compares the voters with the backup, and stores the verdicts. Null if it has no digest. */
   async examine(request: ExaminationRequest): Promise<Examination | null> {
     const { endpoint, suspectIds = [], signal } = request;
-    const { open, clock } = this.#deps;
+    const { open } = this.#deps;
     if (open === undefined) return null;
     const seat = await seatOf(endpoint, signal);
-    const inTime = deadline(storeTimeoutMs, signal, clock);
-    const store = await untilAborted(open(), inTime);
-    const stored = await readLineage(store, request.lineage ?? seat, inTime);
+    const { store, stored } = await this.#within(storeTimeoutMs, signal, async (inTime) => {
+      const store = await untilAborted(open(), inTime);
+      return { store, stored: await readLineage(store, request.lineage ?? seat, inTime) };
+    });
     this.verdicts.note(store.catalogue.lastListing);
     if (!stored.end?.verified.digest) return null;
     const end = verifiedPartOf(stored.end);
@@ -158,11 +167,15 @@ export class Arbiter {
    * Reads other members until one has the keys of a snapshot that the backup cannot vouch for.
    * Throws `DamagedMemberError` if a majority has other keys.
    */
-  async confirm(
-    snapshot: Bounds & { endpoint: EtcdEndpoint; keys: KeyDigests; sizeBytes: number },
-  ): Promise<'confirmed' | 'unconfirmed' | NewHistory> {
-    const { endpoint, keys, sizeBytes, signal } = snapshot;
-    const readUntil = deadline(readLimitMs(sizeBytes), signal, this.#deps.clock);
+  confirm(snapshot: Unvouched): Promise<Confirmation> {
+    const limitMs = readLimitMs(snapshot.sizeBytes);
+    return this.#within(limitMs, snapshot.signal, (inTime) => this.#confirm(snapshot, inTime));
+  }
+
+  async #confirm(
+    { endpoint, keys, signal }: Unvouched,
+    readUntil: AbortSignal,
+  ): Promise<Confirmation> {
     // S30: the snapshot is complete, so it is stored although its member has stopped.
     const seat = await untilAborted(seatOf(endpoint, readUntil), readUntil).catch(() => null);
     if (seat === null || seat.voters.length < 2) return 'unconfirmed';
@@ -247,7 +260,20 @@ export class Arbiter {
   isDamaged({ clusterId, memberId, voters }: Seat): boolean {
     if (memberId === this.#lastResortId) return false;
     const damaged = this.verdicts.damagedAmong(clusterId, voters);
-    return !(this.sides.get(memberId) ?? !damaged.some(({ id }) => id === memberId));
+    // S30: an operator may have replaced every member of the side that the backup has followed.
+    const side = voters.some(({ id }) => this.sides.get(id)) ? this.sides.get(memberId) : undefined;
+    return !(side ?? !damaged.some(({ id }) => id === memberId));
+  }
+
+  /** The deadline ends with the work, because its timer would keep a command from exiting. */
+  async #within<T>(ms: number, signal: AbortSignal, work: (inTime: AbortSignal) => Promise<T>) {
+    const link = linkedTo(signal);
+    try {
+      return await work(deadline(ms, link.signal, this.#deps.clock));
+    } finally {
+      link.abort(undefined);
+      link.release();
+    }
   }
 
   async #ask({ endpoint, keys, isMalformed, signal, ...objection }: Objection): Promise<Evidence> {

@@ -5,6 +5,8 @@ import { isE2dEntry } from '../../../../../machines/backup/snapshot-order.ts';
 import { EtcdError } from '../../../../../src/adapters/etcd/client/etcd-error.ts';
 import { systemClock as clock } from '../../../../../src/base/clock/clock.ts';
 import { segmentFilesIn } from '../../../../../src/cluster/backup/change-log/segment-files.ts';
+import { DigestReader } from '../../../../../src/cluster/backup/digests/digest-reader.ts';
+import { Arbiter } from '../../../../../src/cluster/backup/disputes/arbiter.ts';
 import { pooledMembers } from '../../../../../src/cluster/backup/disputes/other-members.ts';
 import { Review } from '../../../../../src/cluster/backup/disputes/review.ts';
 import { settleDispute } from '../../../../../src/cluster/backup/disputes/verdict-store.ts';
@@ -15,6 +17,7 @@ import { rollbackWarnings } from '../../../../../src/cluster/backup/reports/roll
 import { saveStoppedDatabase } from '../../../../../src/cluster/shutdown/save-stopped-database.ts';
 import { MemoryStore } from '../../../../support/memory-store.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
+import { VirtualClock } from '../../../../support/virtual-clock.ts';
 import { load } from '../../../base/config/machine.ts';
 import { brokenPage, ScriptedHistory, scanScripted as scan } from '../digests/scripted-history.ts';
 
@@ -484,6 +487,27 @@ test('S38: the backup has followed a member that skipped writes', async () => {
   expect(await outcome()).toEqual({ ...disputed, verdicts: ['1/1-suspected'] });
 });
 
+test('a comparison leaves no timer that keeps a command from exiting', async () => {
+  const { catalogue, endpoints } = await threeAfter(0, stored, damaged, stored);
+  const timers = new VirtualClock();
+  const arbiter = new Arbiter({
+    open: async () => ({ catalogue, keys: [] }),
+    otherMembers: pooledMembers({ at: (url) => endpoints[Number(url)] }),
+    clock: timers,
+    scan,
+    onProblem() {},
+  });
+  const found = await arbiter.examine({ lineage: 'oak', endpoint: endpoints[0], signal });
+  expect(found?.judgement).toEqual(damage('1'));
+  expect(timers.pendingTimers).toBe(0);
+
+  const reader = new DigestReader({ clock, scan, runOf: undefined });
+  const keys = await reader.read(endpoints[0], { from: 4, upTo: 4, signal });
+  const snapshot = { endpoint: endpoints[0], keys, sizeBytes: 0, signal };
+  expect(await arbiter.confirm(snapshot)).toBe('confirmed');
+  expect(timers.pendingTimers).toBe(0);
+});
+
 function withClock() {
   const time = { aheadMs: 0 };
   const nowMs = clock.nowMs.bind(clock);
@@ -645,6 +669,16 @@ test('S38: a dispute about skipped writes lasts although their sign is overlooke
   await writer.review();
   expect(await writer.examine()).toEqual({ kind: 'disputed' });
   expect(await outcome()).toMatchObject({ history: 1, asks: true });
+});
+
+test('S30: the backup continues at once if the side that it has followed is removed', async () => {
+  const { members, writerAt, outcome } = await threeAfter(0, stored, damaged, damaged);
+  const writer = writerAt(0);
+  await writerAt(1).take();
+  expect(await writer.examine()).toEqual({ kind: 'disputed' });
+  members.splice(1);
+  await expect(writer.take()).resolves.toMatchObject({ kind: 'taken' });
+  expect(await outcome()).toMatchObject({ history: 2, asks: true });
 });
 
 test('S38: provisional damage that has spread is no revert', async () => {
