@@ -18,7 +18,6 @@ import { streamSourceOf } from '../../cluster/backup/snapshots/member-snapshot-s
 import { withProgress } from '../../cluster/backup/snapshots/snapshot-source.ts';
 import { openGuardedStream } from '../../cluster/backup/snapshots/stall-guard.ts';
 import { recordedDatabase } from '../../cluster/backup/snapshots/verify-database.ts';
-import { countOf } from '../output/amounts.ts';
 import type { ByteProgress } from '../output/byte-progress.ts';
 import { table } from '../output/table.ts';
 import type { YamlOptions } from '../snapshot/render-yaml.ts';
@@ -102,12 +101,11 @@ export async function renderKeys(
   { columns, count, renumbered, keys }: KeyListing,
   values: YamlOptions | null,
 ): Promise<readonly string[]> {
-  const more = count > 0 ? 'more ' : '';
   const others =
     renumbered === 0
       ? []
       : [
-          `Only the revision differs for ${countOf(renumbered, `${more}key`)}, as after a skipped write.`,
+          `Keys that have the same value but a different revision: ${renumbered}. Skipped writes cause this.`,
         ];
   if (count === 0) return ['', 'No current key is missing or has another value.', ...others];
   const rows = keys.map(({ key, held }) => [

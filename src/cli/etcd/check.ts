@@ -31,6 +31,10 @@ export async function run(given: Invocation): Promise<number> {
   });
 }
 
+const nothingToCompare =
+  'The backup store has no verified backup of this cluster, so the members are only compared ' +
+  'with each other.';
+
 /** The backup is null if there is none, or if this command cannot use it. */
 async function withBackup(
   call: ClusterCall,
@@ -45,6 +49,7 @@ async function withBackup(
   const examine = async (snapshots: OpenSnapshots) => {
     const examined = await examineMembers(call, { snapshots, status });
     hasStarted = true;
+    if (examined === null) printWarnings([nothingToCompare], invocation);
     return work(examined && { examined, snapshots });
   };
   return withStore(session, invocation, ({ snapshots }) => examine(snapshots)).catch((error) => {
@@ -92,8 +97,8 @@ async function check(call: ClusterCall, status: StatusReport | null, found: Diff
 }
 
 const credentialsNote =
-  'Give each command the options for etcd and the backup store that this one needed, and give ' +
-  'etcdctl its credentials.';
+  'Add your usual connection and login options to each command. If etcdctl reports "unhealthy ' +
+  'cluster", wait 10 seconds, and repeat that command before you continue.';
 
 /** The backup cannot vouch for a member that it could not read, or for writes that it lacks. */
 function isConclusive(

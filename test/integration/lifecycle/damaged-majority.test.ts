@@ -7,6 +7,7 @@ import { damageValue } from '../../support/damage-value.ts';
 import { followSteps, stepsAfter } from '../../support/follow-check.ts';
 import { putKey } from '../../support/keyspace.ts';
 import { fileTestStore } from '../../support/shelf.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
@@ -71,6 +72,10 @@ test('S38: a member that both the majority and the backup contradict is replaced
   await followSteps(stepsAfter('To repair it', check.stdout));
   await cluster.isHealthy();
   expect(await balances()).toEqual([correct, correct, correct]);
+
+  const empty = ['--snapshot-backup-url', `file://${temporaryDirectory()}`];
+  const { stderr } = await crashed.run('etcd', 'check', ...empty);
+  expect(stderr).toContain('the members are only compared with each other');
 });
 
 test('S38: two members with the same damage do not replace the intact one', async () => {
@@ -104,7 +109,9 @@ test('S38: two members with the same damage do not replace the intact one', asyn
   await followSteps(steps);
   const { snapshots, warnings } = await intact.report();
   expect(snapshots?.health?.isDisputed).toBeUndefined();
-  expect(warnings.join()).not.toMatch(/S38|rolled back/);
+  expect(warnings.join()).not.toMatch(/rule S38|rolled back/);
+  // A snapshot may have failed while its member was leaving.
+  await expect.poll(async () => (await intact.report()).warnings.join()).not.toContain('S38');
   await cluster.isHealthy();
   expect(await balances()).toEqual([correct, correct, correct]);
   expect(await intact.movedAside()).toEqual([]);

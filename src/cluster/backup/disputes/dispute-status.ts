@@ -98,8 +98,9 @@ export function disputeWarning(
   const accept = quotedCommand('snapshot', 'verify', '--accept', sinceId);
   const cause = `${hasMajority ? 'most members contradict' : "etcd's data contradicts"} the earlier backup`;
   return (
-    `the backup is disputed (rule S38): ${cause}, and either may be damaged. Both histories are ` +
-    'kept, and a restore asks which to use. Run "e2d etcd check" to see the keys that differ, and ' +
+    `the backup is disputed (rule S38): ${cause}. e2d cannot tell which data is correct. ` +
+    'Both histories are kept, and a restore asks which to use. ' +
+    'Run "e2d etcd check" to see the keys that differ, and ' +
     `the steps that end the dispute. If all members have the correct data, run ${accept}. The ` +
     `earlier history is ${pointArgument(endOfHistory(snapshotId))}, which lacks later writes`
   );
