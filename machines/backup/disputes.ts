@@ -28,6 +28,8 @@ export interface Evidence {
   readonly isRevertRuledOut?: boolean;
   /** etcd has made other changes than those that are stored. */
   readonly hasOtherChanges?: boolean;
+  /** The member to back up has the verified keys, and differs only from the later changes. */
+  readonly hasVerifiedKeys?: boolean;
   /** The members that were found damaged before. */
   readonly damagedIds?: readonly MemberId[];
 }
@@ -126,6 +128,10 @@ function judgeRevert(evidence: Evidence): Omit<NewHistory, 'hasMajority'> {
   const { voters, measurements, lowerIds, isRevertRuledOut, hasOtherChanges } = evidence;
   const findings = measurements.map(({ finding }) => finding);
   const [source] = measurements;
+  // A damaged member may have supplied those changes before it was measured.
+  const culprits = [...lowerIds, ...(evidence.damagedIds ?? [])];
+  if (evidence.hasVerifiedKeys && culprits.length > 0 && !culprits.includes(source?.memberId ?? ''))
+    return { isRevert: false, isDisputed: false };
   // Known damage explains the difference without a revert, also if it has spread.
   const isExplained = measurements
     .filter(({ memberId }) => evidence.damagedIds?.includes(memberId))

@@ -298,7 +298,12 @@ export class Arbiter {
       if (again === null) throw new DamagedMemberError(endpoint.url);
       if (isIntact(again)) found = { ...found, measurements: known.slice(0, 1) };
     }
-    const evidence = { ...standingOf(listing?.entries ?? [], seat), ...found };
+    const { verified } = end;
+    const hasVerifiedKeys =
+      finding === 'differs' &&
+      !hasOtherKeys &&
+      keys?.at(verified.revision) === (verified.digest ?? '');
+    const evidence = { ...standingOf(listing?.entries ?? [], seat), ...found, hasVerifiedKeys };
     const judgement = await this.#judge(evidence, inquiry);
     const isSource =
       judgement.kind === 'contradicted' && judgement.sourceIds.includes(own.memberId);

@@ -150,7 +150,9 @@ export async function takeAndUploadSnapshot(
   const { contradiction } = record;
   if (contradiction?.isDisputed) onProblem(disputeWarning(record.id, contradiction));
   else if (contradiction) {
-    onProblem(`Most members contradict the backup, so ${record.id} starts a new history (S38).`);
+    onProblem(
+      `The backup has followed a damaged member, so ${record.id} starts a new history (S38).`,
+    );
     const dispute = openDispute(seen.entries, compared.lineage);
     if (dispute) await settleDispute(objects, dispute, { keys: snapshots.keys, signal });
   } else if (isNewHistory || wasRolledBack(past, record)) onProblem(rollbackMessage(past, record));

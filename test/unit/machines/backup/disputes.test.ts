@@ -51,6 +51,8 @@ test.each([
   ['aaa', { damagedIds: ['1'] }, 'dispute'],
   ['aaa', { isRevertRuledOut: true }, 'dispute'],
   ['aab', {}, 'dispute'],
+  ['aab', { hasVerifiedKeys: true, lowerIds: ['2'] }, 'overruled by 0,1,2'],
+  ['aab', { hasVerifiedKeys: true, lowerIds: ['0', '1'] }, 'dispute'],
   ['aa?', {}, 'dispute or revert'],
   ['!!!', {}, 'dispute'],
   ['a', {}, 'dispute'],

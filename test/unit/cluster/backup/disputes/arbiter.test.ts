@@ -768,3 +768,25 @@ test('S38: a learner that differs is not promoted because the backup store fails
   const learner = { endpoint: endpoints[2], voters: members.slice(0, 2), signal };
   expect(await writerAt(2).manager.isDamagedCopy(learner)).toBe(true);
 });
+
+test('S38: unverified changes of a member that skipped writes start no dispute', async () => {
+  const skipped = [...lower, 'a=1'];
+  const intact = [...stored, 'a=1'];
+  const { etcds, raft, writerAt, outcome } = await threeAfter(0, intact, skipped, intact);
+  raft.isIdle = true;
+  const release = etcds[1].holdSnapshots();
+  const wrong = writerAt(1);
+  const following = wrong.follow();
+  await expect.poll(() => etcds[1].snapshots, patience).toBe(1);
+  await wrong.manager.storeChanges(signal, { areLast: false });
+  for (const etcd of etcds) etcd.put('b=2');
+  await expect
+    .poll(() => wrong.manager.storeChanges(signal, { areLast: false }), patience)
+    .toMatchObject({ revision: 5 });
+  release();
+  await following;
+  const writer = writerAt(0);
+  await writer.follow();
+  await writer.take();
+  expect(await outcome()).toEqual({ ...continued, history: 1 });
+});
