@@ -1,3 +1,4 @@
+import { digestAt } from '../../../../machines/backup/digests.ts';
 import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import { writesIn } from '../etcd/writes.ts';
 import { writesOf } from '../store/apply-changes.ts';
@@ -33,7 +34,7 @@ function backups({ store, clusterIds, rollBackCount }: World): readonly RestoreS
   return ownSnapshots.map((snapshot) => {
     // After all disks were rolled back, two change logs can hold different writes at one revision.
     const logs = rollBackCount > 0 ? [snapshot] : readableLogs(store, snapshot.record.lineage);
-    const changes = intactChanges(store, logs);
+    const changes = intactChanges(store, joinableLogs(store, snapshot, logs));
     const writes = new Set(snapshot.keyspace.writes);
     for (let revision = snapshot.keyspace.revision + 1; changes.has(revision); revision += 1) {
       for (const write of changes.get(revision) ?? []) writes.add(write);
@@ -47,6 +48,23 @@ function readableLogs(store: SimulatedStore, lineage: string): readonly E2dEntry
   return store.snapshots.filter(
     ({ record }) => record.lineage === lineage && record.encryptionKeyId === null,
   );
+}
+
+/**
+ * S35: another log continues a snapshot's own only if both have a digest of the same revision. So
+ * none does if they meet only at a last change that was never compared with etcd.
+ */
+function joinableLogs(store: SimulatedStore, snapshot: E2dEntry, logs: readonly E2dEntry[]) {
+  const own = segmentsAfterSnapshot(snapshot, store).filter(([, { isForeign }]) => !isForeign);
+  const [key, last] = own.toSorted(([a], [b]) => a.localeCompare(b)).at(-1) ?? [];
+  const end = last?.changes.at(-1)?.revision;
+  if (!key || !last?.proof || end === undefined || digestAt(last.proof, end) !== null) return logs;
+  const directory = key.slice(0, key.lastIndexOf('/'));
+  const isVerified = [...store.objects.keys()].some(
+    (other) => other > key && other.startsWith(directory) && other.includes('-verified-'),
+  );
+  const others = logs.filter(({ id }) => id !== snapshot.id);
+  return isVerified || intactChanges(store, others).has(end) ? logs : [snapshot];
 }
 
 /** Returns the writes in the undamaged segments of these snapshots' change logs, by revision. */
