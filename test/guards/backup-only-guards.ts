@@ -52,6 +52,16 @@ export const backupOnlyGuards: readonly Guard[] = [
     alsoCaughtBy: inSimulation('a rollback to the same revision while e2d runs'),
   },
   {
+    id: 'S6-source-since',
+    rule: 'S6',
+    guard: 'e2d backup remembers since when it has backed up its cluster',
+    prevents: 'A cluster whose snapshots have expired prunes one that ran alongside it.',
+    file: 'src/cluster/backup-only/backup-source.ts',
+    find: '...origin, ...since,',
+    without: '...origin, ...(since && {}),',
+    caughtBy: inSimulation('an idle clone whose snapshots have expired'),
+  },
+  {
     id: 'S35-source-run',
     rule: 'S35',
     guard: 'each connection of e2d backup counts as another etcd process',

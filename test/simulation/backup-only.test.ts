@@ -148,6 +148,22 @@ test('without continuous backup, an idle clone can go unnoticed', async () => {
   expect([result.violations, result.knownRisks]).toEqual([[], ['unnoticed-clone']]);
 });
 
+test('S6: an idle clone whose snapshots have expired does not prune its restored original', async () => {
+  const settings = { size: 3, endpoints: 'first', delayMs: null, snapshotEveryMs: 60_000 } as const;
+  const retention = { verifyIntervalMs: 20_000, keepMs: 20_000, keepCount: 3 };
+  const { violations } = await runBackupScenario({
+    seed: 43000195,
+    backup: { ...settings, ...retention, workload: 'mixed', scanMs: 20 },
+    faults: [
+      { kind: 'restored-with-bump', atMs: 115_227, forMs: 123, machines: [0], strength: 0.03 },
+      { kind: 'clone', atMs: 115_252, forMs: 88_026, machines: [0], strength: 0.16 },
+      { kind: 'backup-stopped', atMs: 115_258, forMs: 18_078, machines: [0], strength: 0.05 },
+      { kind: 'same-revision', atMs: 149_000, forMs: 309, machines: [0], strength: 0.394 },
+    ],
+  });
+  expect(violations).toEqual([]);
+});
+
 test('a crash loop continues the lineage, and gets restore tests', async () => {
   const faults = [fault('crash-loop', 10, 150, 0)];
   expect((await passing(faults, { verifyIntervalMs: 40_000 })).lineages).toBe(1);

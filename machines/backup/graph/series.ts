@@ -99,7 +99,7 @@ export function withoutSeries({ series: _, ...origin }: OriginInSeries): Externa
 export function originOf(
   entries: readonly SnapshotEntry[],
   lineage: string,
-  { series: wanted, ...source }: Pick<OriginInSeries, 'clusterId' | 'endpoints' | 'series'>,
+  { series: wanted, ...source }: Omit<OriginInSeries, 'sequence' | 'sinceMs'>,
 ): OriginInSeries {
   const lineages = externalLineages(entries);
   const own = lineages.find(({ name }) => name === lineage);

@@ -103,6 +103,8 @@ export class BackupSource {
   readonly #resumePoint: ResumePointWriter;
   /** The latest lineage that is known to have a snapshot. */
   #storedLineage: string | null = null;
+  /** S6: since when this cluster has been backed up, in case another prunes all its snapshots. */
+  #backedUp: { readonly clusterId: string; readonly clusterSinceMs: number } | null = null;
   #refutedLineage: string | undefined;
   #awaited: 'store' | 'etcd' = 'store';
 
@@ -297,6 +299,9 @@ export class BackupSource {
     this.#taking = taking.catch(() => undefined);
     const taken = await taking;
     this.#storedLineage = current.lineage;
+    const { clusterId } = current.status;
+    if (this.#backedUp?.clusterId !== clusterId)
+      this.#backedUp = { clusterId, clusterSinceMs: this.#deps.clock.wallTime().getTime() };
     await this.#updateResumePoint();
     return taken;
   }
@@ -475,7 +480,8 @@ export class BackupSource {
   /** S26: the lineage and the endpoint always come from the same connection. */
   #requestFor({ lineage, series, endpoint, status, check }: Current) {
     const origin = { clusterId: status.clusterId, endpoints: this.#deps.urls };
-    const external = { ...origin, ...(series && { series }) };
+    const since = this.#backedUp?.clusterId === status.clusterId ? this.#backedUp : null;
+    const external = { ...origin, ...since, ...(series && { series }) };
     const beforeSaving = async (signal: AbortSignal) => check?.confirmed(signal);
     const checked = check && ({ isRevertRuledOut: true } as const);
     return {

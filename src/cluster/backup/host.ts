@@ -107,7 +107,7 @@ export interface SnapshotRequest
   /** If absent, the snapshot gets the label of the previous one. */
   readonly gossipLabel?: string | null;
   /** Set for a cluster that e2d does not manage, and that therefore records no lineage. */
-  readonly external?: Pick<ExternalOrigin, 'clusterId' | 'endpoints'> & {
+  readonly external?: Pick<ExternalOrigin, 'clusterId' | 'endpoints' | 'clusterSinceMs'> & {
     readonly series?: Series;
   };
   /** S38: the last lineage that `e2d backup` tried to continue, and could not confirm. */
