@@ -48,7 +48,7 @@ export function observeDamage({ damage, machines, time }: World): void {
   );
 }
 
-function requestSnapshot(machine: SimulatedMachine | undefined): void {
+export function requestSnapshot(machine: SimulatedMachine | undefined): void {
   const e2dProcess = machine?.e2dProcess;
   if (!e2dProcess?.time.isRunning) return;
   const { driver, resources } = e2dProcess.node;

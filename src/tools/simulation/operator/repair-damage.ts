@@ -2,7 +2,7 @@ import { openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
 import { settledDisputeKey } from '../../../../machines/backup/verdict-records.ts';
 import { storeDepartureRequest } from '../../../adapters/etcd/e2d-keys/cluster-requests.ts';
 import { intactSnapshots } from '../checkers/change-log.ts';
-import { memberOn } from '../damage-faults.ts';
+import { memberOn, requestSnapshot } from '../damage-faults.ts';
 import { differs } from '../damage-ledger.ts';
 import type { RaftMember } from '../etcd/member.ts';
 import { expectedMachines } from '../health.ts';
@@ -93,7 +93,13 @@ function accept(world: World, members: readonly RaftMember[]): string | null {
   const [newest] = intactSnapshots(store).filter(
     ({ record }) => record.lineage === dispute.since.record.lineage,
   );
-  if (newest === undefined || damage.isIn(newest.keyspace) !== isDamaged) return null;
+  if (newest === undefined) return null;
+  // A client has written the only member's damaged key again, which causes no snapshot.
+  if (machines.length === 1 && !isDamaged && damage.isIn(newest.keyspace)) {
+    requestSnapshot(machines[0]);
+    return 'e2d snapshot save';
+  }
+  if (damage.isIn(newest.keyspace) !== isDamaged) return null;
   damage.wasChosen ||= isDamaged;
   store.put(settledDisputeKey(dispute.snapshotId), { kind: 'text', text: '{}' });
   return `e2d snapshot verify --accept ${dispute.since.id}`;
