@@ -37,6 +37,8 @@ export class DamagedMembersChecker implements Checker {
   #rules: DamageRules | undefined;
   /** The e2d and etcd processes that ran when the backup last grew before the damage. */
   #lastProcesses: readonly unknown[] = [];
+  /** It is remembered, because an upload can arrive after the damaged disk is lost. */
+  #hasRestarted = false;
   /** The learners that e2d could not compare with the backup at some time. */
   readonly #uncompared = new Set<MemberId>();
 
@@ -83,13 +85,15 @@ export class DamagedMembersChecker implements Checker {
   #rulesOf(world: World): DamageRules | undefined {
     if (world.store === null) return undefined;
     observeDamage(world);
+    const damaged = world.machines.filter(({ disk }) => disk.data?.damage).flatMap(processesOn);
+    if (damaged.length > 0)
+      this.#hasRestarted = damaged.some((one) => !this.#lastProcesses.includes(one));
     this.#rules ??= new DamageRules(this.#sceneOf(world, world.store));
     return this.#rules;
   }
 
   #sceneOf(world: World, store: SimulatedStore): DamageScene {
     const { machines, damage } = world;
-    const damaged = () => machines.filter(({ disk }) => disk.data?.damage);
     return {
       store,
       damage,
@@ -104,10 +108,7 @@ export class DamagedMembersChecker implements Checker {
         expectedMachines(world)
           .map(backupHealthOf)
           .every((health) => health?.isDisputed || health?.damagedMembers?.includes(name)),
-      hasRestarted: () =>
-        damaged()
-          .flatMap(processesOn)
-          .some((one) => !this.#lastProcesses.includes(one)),
+      hasRestarted: () => this.#hasRestarted,
       wasReverted: () => world.rollBackCount > 0,
       accept: (risk) => void world.accept(risk),
       report: (rule, sentence) => this.#report(rule, sentence),
