@@ -149,10 +149,10 @@ function backupPages(): string {
     `cp ${projectDir}/docs/deploy/e2d-backup.service /etc/systemd/system`,
     // This machine has no node, as far as these commands can tell.
     'mv /etc/e2d.yaml{,.away}; export E2D_BACKUP_DELAY=1s',
-    printed('docs/backup/any-etcd.md: Run it as a service').replace(
-      /^systemctl.*/m,
-      '(set -a; source /etc/e2d-backup/env; $&)',
-    ),
+    printed('docs/backup/any-etcd.md: Run it as a service')
+      // The page says this for a directory, which stands in for the bucket here.
+      .replace(/^id e2d.*/m, '$&\ninstall -d -o e2d /var/lib/stores/etcd')
+      .replace(/^systemctl.*/m, '(set -a; source /etc/e2d-backup/env; $&)'),
     'export ETCDCTL_CACERT=$PWD/ca.crt ETCDCTL_CERT=$PWD/client.crt ETCDCTL_KEY=$PWD/client.key',
     'ask() { ETCDCTL_ENDPOINTS=https://10.0.0.4:2379 "$E2D_ETCD_BIN_DIR/etcdctl" "$@"; }',
     // Recorded times are accurate to one second.
