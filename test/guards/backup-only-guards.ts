@@ -17,6 +17,11 @@ const inLineages = (test: string) => ({
   file: 'test/unit/machines/backup/graph/external-lineages.heavy.test.ts',
   test,
 });
+const datedBySuccessor = {
+  file: 'machines/backup/graph/series.ts',
+  find: 'firstReplacedMs(lineages, source.clusterId)',
+  without: 'firstReplacedMs([], source.clusterId)',
+};
 
 export const backupOnlyGuards: readonly Guard[] = [
   {
@@ -59,7 +64,16 @@ export const backupOnlyGuards: readonly Guard[] = [
     file: 'src/cluster/backup-only/backup-source.ts',
     find: '...origin, ...since,',
     without: '...origin, ...(since && {}),',
+    backedUpBy: datedBySuccessor,
     caughtBy: inSimulation('an idle clone whose snapshots have expired'),
+  },
+  {
+    id: 'S6-source-replaced',
+    rule: 'S6',
+    guard: 'a cluster is older than those that name it as replaced',
+    prevents: 'After a restart, a clone whose snapshots have expired prunes its original.',
+    ...datedBySuccessor,
+    caughtBy: inLineages('an expired clone that restarts'),
   },
   {
     id: 'S35-source-run',

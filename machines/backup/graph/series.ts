@@ -103,13 +103,27 @@ export function originOf(
 ): OriginInSeries {
   const lineages = externalLineages(entries);
   const own = lineages.find(({ name }) => name === lineage);
-  const ofCluster = lineages.find(({ clusterId }) => clusterId === source.clusterId);
+  const clusterSinceMs =
+    lineages.find(({ clusterId }) => clusterId === source.clusterId)?.clusterSinceMs ??
+    source.clusterSinceMs ??
+    firstReplacedMs(lineages, source.clusterId);
   const series = own ? own.newest.record.external?.series : wanted;
   return {
     ...source,
     ...(series && { series }),
     sequence: own?.sequence ?? (lineages[0]?.sequence ?? 0) + 1,
     ...(own && { sinceMs: own.sinceMs }),
-    ...(ofCluster && { clusterSinceMs: ofCluster.clusterSinceMs }),
+    ...(clusterSinceMs !== undefined && { clusterSinceMs }),
   };
+}
+
+/**
+ * S6: an idle cluster looks replaced, so another may prune all its snapshots. It is still older
+ * than those that name it as replaced, and must not prune them as their successor.
+ */
+function firstReplacedMs(lineages: readonly ExternalLineage[], id: string): number | undefined {
+  const times = lineages
+    .filter(({ newest }) => newest.record.replacedClusters?.some((one) => one.clusterId === id))
+    .map(({ clusterSinceMs }) => clusterSinceMs);
+  return times.length > 0 ? Math.min(...times) : undefined;
 }

@@ -299,9 +299,7 @@ export class BackupSource {
     this.#taking = taking.catch(() => undefined);
     const taken = await taking;
     this.#storedLineage = current.lineage;
-    const { clusterId } = current.status;
-    if (this.#backedUp?.clusterId !== clusterId)
-      this.#backedUp = { clusterId, clusterSinceMs: this.#deps.clock.wallTime().getTime() };
+    this.#backedUp = this.#sinceOf(current.status);
     await this.#updateResumePoint();
     return taken;
   }
@@ -480,7 +478,8 @@ export class BackupSource {
   /** S26: the lineage and the endpoint always come from the same connection. */
   #requestFor({ lineage, series, endpoint, status, check }: Current) {
     const origin = { clusterId: status.clusterId, endpoints: this.#deps.urls };
-    const since = this.#backedUp?.clusterId === status.clusterId ? this.#backedUp : null;
+    // Only a process that has backed up another cluster knows that this one came after it.
+    const since = this.#backedUp && this.#sinceOf(status);
     const external = { ...origin, ...since, ...(series && { series }) };
     const beforeSaving = async (signal: AbortSignal) => check?.confirmed(signal);
     const checked = check && ({ isRevertRuledOut: true } as const);
@@ -493,6 +492,11 @@ export class BackupSource {
       compareWithEarlier: (first, signal) => this.#losses.compare(first, signal),
       ...checked,
     } satisfies Partial<SnapshotRequest>;
+  }
+
+  #sinceOf({ clusterId }: Current['status']) {
+    if (this.#backedUp?.clusterId === clusterId) return this.#backedUp;
+    return { clusterId, clusterSinceMs: this.#deps.clock.wallTime().getTime() };
   }
 
   #require(): Current {

@@ -82,6 +82,15 @@ function sourceOf(clusterId: string, up = ['a']) {
   };
 }
 
+test('S6: only a process that has taken a snapshot says since when it backs up', async () => {
+  const { source, saved, connect } = sourceOf('c1');
+  await connect();
+  await source.save(signal);
+  await source.save(signal);
+  const times = saved.map(({ external }) => external?.clusterSinceMs);
+  expect(times).toEqual([undefined, expect.any(Number)]);
+});
+
 test('S1: a failover during an outage of the backup store keeps the lineage', async () => {
   const { store, outage, prune, connect } = sourceOf('c1');
   const lineage = await connect();

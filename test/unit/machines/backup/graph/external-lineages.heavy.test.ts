@@ -250,6 +250,32 @@ describe('retention', () => {
     expect(pruned).toEqual(['l1']);
   });
 
+  test.each([
+    ['S6: an expired clone that restarts spares the cluster that pruned it', {}, ['l2']],
+    [
+      'prunes a cluster that this process saw replaced',
+      { clusterSinceMs: second(15) },
+      ['l1', 'l2'],
+    ],
+  ])('%s', async (_, known, pruned) => {
+    const store = new BackupFixture();
+    const external = { clusterId: 'c2', endpoints: ['http://a:2379'], sequence: 2 };
+    const replacedClusters = [{ clusterId: 'c1', endedByMs: second(2) }];
+    const { id } = store.snapshot(1, { lineage: 'l1', parent: null, external, replacedClusters });
+    const ids = [id];
+    for (const [first, last] of [[15, 20], ...later, [100, 110]] as const) {
+      const record = await snapshotIn(
+        store,
+        `l${ids.length + 1}`,
+        first,
+        first === 15 ? known : {},
+      );
+      await store.log(record, last);
+      ids.push(record.id);
+    }
+    expect(await prune(store, ids, { nowMs: second(111) })).toEqual(pruned);
+  });
+
   /** The lineage `l2` starts while `l1` runs, and goes on for long after it. */
   async function prunedAlongside(revisionOfSecond: number) {
     const { store, ids } = await storeWith([100, 120]);
