@@ -116,6 +116,8 @@ export interface Peer {
   readonly hasNothingReadable?: true;
   /** A short hash of the id and address of each member that it last knew, its own first. */
   readonly memberMarks?: readonly string[];
+  /** S14: the same hash of each voter that it saw leave a full database in the last hour. */
+  readonly removalMarks?: readonly string[];
   /** Present while the snapshots that it is responsible for keep failing. */
   readonly snapshotsFail?: true;
   /** Present while it makes progress with a long snapshot. */

@@ -13,6 +13,11 @@ export function hashesHaveSameMember(a: string, b: string): boolean {
   return a.slice(0, 4) === b.slice(0, 4);
 }
 
+/** Returns the number of different addresses. */
+export function countAddresses(hashes: readonly string[]): number {
+  return new Set(hashes.map((hash) => hash.slice(4))).size;
+}
+
 export function hashesHaveAddress(hashes: readonly string[], url: string): boolean {
   return hashes.some((hash) => hash.slice(4) === memberHash('', url).slice(4));
 }

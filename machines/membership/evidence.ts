@@ -81,6 +81,8 @@ export interface ClusterEvidence {
   readonly isLocked: boolean;
   /** The voters that were removed automatically in the last hour, as recorded in the cluster. */
   readonly removedLastHour: readonly MemberId[];
+  /** This node's own `removalMarks`, which `peers` omits. */
+  readonly removalMarks?: readonly string[];
   /** For a replacement (S12): how often the same disk was lost in the last hour. */
   readonly recentDiskLosses?: RecentDiskLosses;
   /** The peer URLs of the learners that were added in the last hour and have not become voters. */

@@ -83,8 +83,8 @@ export function refuseWithoutMajority({ peers, ...size }: ClusterEvidence): Refu
 /**
  * S10: while the database is full, no node can take the lock. Two concurrent managers are still
  * harmless: etcd serializes the changes, refuses a second learner and never reuses a removed id,
- * and no rule here removes a live voter. But removals cannot be counted (S14), so no member is
- * removed until the last removed one has been replaced.
+ * and no rule here removes a live voter. But removals cannot be recorded (S14), so no member
+ * that is gone is removed until the last removed one has been replaced.
  */
 function refuseUncounted(
   change: MembershipChange,
@@ -234,7 +234,7 @@ function refuseRemoval(
     refuseSecondLearner(evidence.members, member.id) ??
     refuseRemovalReason(change, member, evidence, policy) ??
     (member.learner || (isOrdered && isHealthy) ? null : refuseLostMargin(member, evidence)) ??
-    (member.learner || isOrdered ? null : refuseCapped(member, evidence, policy))
+    (member.learner || isOrdered ? null : refuseCapped(change, evidence, policy))
   );
 }
 

@@ -4,6 +4,7 @@ import type { Member } from '../../machines/facts.ts';
 import { affiliationOf } from '../../machines/lifecycle/foreign-nodes.ts';
 import { splitOf } from '../../machines/lifecycle/split.ts';
 import { withStoppedPeers } from '../../machines/membership/restarted-peers.ts';
+import { removalMarksOf } from '../../machines/membership/witnessed-removals.ts';
 import { type Announcement, announcementOf } from '../../machines/node/announcement.ts';
 import type { NodeSettings } from '../../machines/node/settings.ts';
 import { isSameData } from '../../machines/plain-data.ts';
@@ -169,8 +170,8 @@ function ownerReader(host: ReadOnlyHost): (etcd: EtcdProcess | null) => Promise<
 
 /**
  * Returns a function that gossips this node's state whenever it changes. It adds what etcd's flags
- * forbid, known damage and the IDs of etcd processes, which the charts do not know. It also stores
- * to which cluster the node has announced that it yields (S33).
+ * forbid, known damage, unrecorded removals and the IDs of etcd processes, which the charts do not
+ * know. It also stores to which cluster the node has announced that it yields (S33).
  */
 function announcer(resources: NodeResources<ReadOnlyHost>): (snapshot: NodeSnapshot) => void {
   let lastAnnounced: Announcement | null = null;
@@ -196,6 +197,7 @@ function announcer(resources: NodeResources<ReadOnlyHost>): (snapshot: NodeSnaps
       ...(resources.lacksFiles && { lacksFiles: true as const }),
       ...(damaged?.some(({ id }) => id === identity.memberId) && { isDamaged: true as const }),
       ...(runs && { runs }),
+      ...removalMarksOf(resources.witness, resources.clock.nowMs()),
     };
     if (isSameData(announcement, lastAnnounced)) return;
     lastAnnounced = announcement;

@@ -102,6 +102,7 @@ async function applyChange(change: MembershipChange, work: LockedWork): Promise<
   if (leaderChange?.kind === 'refused') return leaderChange;
   if (leaderChange !== null) await leader?.moveLeader(leaderChange.to.id, work.bounds);
   const counterLease = await recordChange(change, evidence, work);
+  if (change.kind === 'remove' && !evidence.isLocked) await checkNoneLeft(evidence, work);
   const pendingRequest = request(change, { members: evidence.members, leader }, work);
   const memberId = await pendingRequest.catch(async (error) => {
     if (counterLease !== null && isRefusal(error)) await revokeCounter(counterLease, work);
@@ -110,6 +111,13 @@ async function applyChange(change: MembershipChange, work: LockedWork): Promise<
   const after = await work.deps.endpoint.memberList(work.bounds);
   verify(change, memberId, { before: evidence, after });
   return { kind: 'done', ...after, memberId };
+}
+
+/** S14: without the lock, another node may have removed a member since the list was read. */
+async function checkNoneLeft(before: MemberList, { deps, bounds }: LockedWork): Promise<void> {
+  const { members } = await deps.endpoint.memberList(bounds);
+  if (before.members.every(({ id }) => members.some((member) => member.id === id))) return;
+  throw new EtcdError('lock-lost', 'Another member was removed before the change was made.');
 }
 
 /** S27: a healthy member leaves for a replacement only if a node can then join. */
@@ -224,7 +232,8 @@ export async function observe(
     samplesRaftProgress && leader ? await sampleRaftProgress(leader, { deps, lock, bounds }) : null;
   const peers = deps.peers();
   const size = sizeOfCluster({ clusterId: list.clusterId, record: lock.size }, peers);
-  const nodes = deps.ownNode ? [deps.ownNode(), ...peers] : peers;
+  const own = deps.ownNode?.();
+  const nodes = own ? [own, ...peers] : peers;
   const evidence = {
     ...list,
     // S28: missing files never block a defragmentation, because it writes the database again.
@@ -235,6 +244,7 @@ export async function observe(
     ...desiredStateIn(size ?? deps),
     isLocked: lock.leaseId !== null,
     removedLastHour: lock.removedLastHour,
+    ...(own?.removalMarks && { removalMarks: own.removalMarks }),
     unfinishedAdditions: lock.unfinishedAdditions,
     ...(lock.pause === undefined ? {} : { pause: lock.pause }),
   };

@@ -20,7 +20,7 @@ import { say } from '../../base/errors/say.ts';
 /** A node, with what it knows about the flags and files of its own etcd. */
 export type FlaggedNode = Pick<
   Peer,
-  'name' | 'peerUrl' | 'liveness' | 'forbidsLearners' | 'lacksFiles'
+  'name' | 'peerUrl' | 'liveness' | 'forbidsLearners' | 'lacksFiles' | 'removalMarks'
 >;
 
 interface JoinProbe {

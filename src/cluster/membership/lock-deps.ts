@@ -1,4 +1,5 @@
 import type { NodeEffects } from '../../../machines/effects.ts';
+import { removalMarksOf } from '../../../machines/membership/witnessed-removals.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import { type NodeResources, peersOf } from '../shared/resources.ts';
 import type { LockHost } from './host.ts';
@@ -22,6 +23,7 @@ export function ownNodeOf(resources: NodeResources): FlaggedNode {
     liveness: 'alive',
     ...(resources.forbidsLearners && { forbidsLearners: true }),
     ...(resources.lacksFiles && { lacksFiles: true }),
+    ...removalMarksOf(resources.witness, resources.clock.nowMs()),
   };
 }
 

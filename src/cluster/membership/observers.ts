@@ -12,6 +12,7 @@ import {
 import type { ClusterAnswer, Peer } from '../../../machines/facts.ts';
 import type { ClusterQuery } from '../../../machines/lifecycle/choose-cluster.ts';
 import { withMissingFiles } from '../../../machines/membership/missing-files.ts';
+import { witnessRemovals } from '../../../machines/membership/witnessed-removals.ts';
 import type { NodeEvent } from '../../../machines/node/events.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 import { usableClientUrl } from '../../adapters/etcd/client/client-urls.ts';
@@ -67,8 +68,10 @@ function observeMembers(resources: NodeResources): Observable<NodeEvent> {
         now$: merge(livenessChanges$(resources), resources.probeNow$),
       }),
     ),
-    tap(({ faults }) => {
+    tap(({ faults, members, atMs, isFull = false }) => {
       resources.memberFaults = faults;
+      if ('members' in members)
+        resources.witness = witnessRemovals(resources.witness, { ...members, atMs, isFull });
     }),
     connect((probes$) => merge(probes$, trackUnmanagedSuccessors$(probes$, resources))),
     map((probe) => {

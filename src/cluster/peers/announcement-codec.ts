@@ -165,6 +165,7 @@ const announcementSchema = z
     fingerprints,
     fingerprints,
     text.optional().catch(undefined),
+    fingerprints,
   ])
   .rest(z.unknown());
 
@@ -174,6 +175,7 @@ const announcementSchema = z
  * - the Kubernetes node, which only a warning needs
  * - the CAs that etcd has loaded, without which the leader may not restart last
  * - the IDs of etcd processes, without which a revert is not ruled out (S35)
+ * - the removals from a full database, which other nodes announce too (S14)
  * - the fallback message, the free disk space, the list of unreachable members, the zone
  * - the machine, which then counts as unknown (S2)
  * - the older lineages, the member that lost its data, the backup store URL
@@ -184,7 +186,9 @@ const announcementSchema = z
  * it is still too long. That is a configuration error, caused by very long names.
  */
 export function encodeAnnouncement(announcement: Announcement): Uint8Array | null {
-  const droppable = (['hostMark', 'caMark', 'runs'] as const).find((field) => announcement[field]);
+  const droppable = (['hostMark', 'caMark', 'runs', 'removalMarks'] as const).find(
+    (field) => announcement[field],
+  );
   if (droppable === undefined) return encodeShortened(announcement);
   const { [droppable]: _, ...rest } = announcement;
   // A fallback message is shortened to fill the space that is left.
@@ -317,6 +321,7 @@ function appendedFields(announcement: Announcement): readonly unknown[] {
     other.runs?.join(''),
     other.hostMark,
     other.caMark,
+    other.removalMarks?.join(''),
   ];
   const fields = [parentLineage, fit, end, log?.revision, flagBits, storeUrl, ancestors, ...tail];
   const empty = ['', '', 0, null, 0, '', '', '', '', '', '', '', '', '', '', '', 0];
@@ -391,6 +396,7 @@ function announcementIn(fields: unknown): Announcement | null {
     runs,
     hostMark,
     caMark,
+    removalMarks,
   ] = tail;
   return {
     nodeId,
@@ -412,6 +418,7 @@ function announcementIn(fields: unknown): Announcement | null {
     ...(storeUrl ? { storeUrl } : {}),
     ...(kin ? { kin: kin.match(/.{8}/g) ?? [] } : {}),
     ...(memberMarks ? { memberMarks: memberMarks.match(/.{8}/g) ?? [] } : {}),
+    ...(removalMarks ? { removalMarks: removalMarks.match(/.{8}/g) ?? [] } : {}),
     ...(machine ? { machine } : {}),
     ...(hostMark ? { hostMark } : {}),
     ...(caMark ? { caMark } : {}),

@@ -14,6 +14,7 @@ import {
   isForeignNode,
 } from '../../../machines/lifecycle/foreign-nodes.ts';
 import type { MemberProbe } from '../../../machines/lifecycle/reset.ts';
+import type { RemovalWitness } from '../../../machines/membership/witnessed-removals.ts';
 import type { MachinePlacement } from '../../../machines/probe-facts.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
@@ -111,6 +112,8 @@ export interface NodeResources<HostType = unknown> {
   forbidsLearners?: boolean;
   /** True if this node's etcd runs, but its database or WAL was deleted. */
   lacksFiles?: boolean;
+  /** S14: the removals that this node has seen while the database was full. */
+  witness?: RemovalWitness;
   /** The names of the peers that were seen to stop in an orderly way, the latest first. */
   stoppedPeers?: readonly string[];
   /** The sum of the delays of our own event loop (S17). */

@@ -19,6 +19,8 @@ export interface MemberStatusResults {
   readonly faults: Readonly<Record<MemberId, ErrorInfo>>;
   /** The endpoint at which each member answered. */
   readonly found: ReadonlyMap<MemberId, EtcdEndpoint>;
+  /** Set if a member reports that the database is full. */
+  readonly isFull?: true;
 }
 
 /** Queries all members in parallel at their own client URLs. Never rejects. */
@@ -30,17 +32,19 @@ export async function queryMembers(
   const statuses: Record<MemberId, MemberStatus> = {};
   const errors: Record<MemberId, ErrorInfo> = {};
   const found = new Map<MemberId, EtcdEndpoint>();
+  let isFull = false;
   const query = async (member: Member) => {
     try {
       const { status, endpoint } = await queryMember(member, clusterId, { endpoints, ...options });
       statuses[member.id] = status;
+      isFull ||= status.alarms.some(({ kind }) => kind === 'nospace');
       found.set(member.id, withClusterCheck(endpoint, clusterId));
     } catch (error) {
       errors[member.id] = plainErrorOf(error);
     }
   };
   await Promise.all(members.map(query));
-  return { statuses, faults: errors, found };
+  return { statuses, faults: errors, found, ...(isFull ? { isFull: true } : {}) };
 }
 
 /** Returns the first client URL's answer that has the expected member id and cluster id. */
@@ -48,7 +52,7 @@ async function queryMember(
   member: Member,
   clusterId: ClusterId,
   { endpoints, ...options }: CallOptions & { readonly endpoints: EndpointPool },
-): Promise<{ readonly status: MemberStatus; readonly endpoint: EtcdEndpoint }> {
+) {
   if (member.clientUrls.length === 0) {
     throw new EtcdError(
       'unavailable',

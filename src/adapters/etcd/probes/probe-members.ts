@@ -32,6 +32,7 @@ export interface MembersProbe {
    * The leader's raft progress. It is read only while there is a learner or an unreachable member.
    */
   readonly progress: RaftProgress | null;
+  readonly isFull?: true;
 }
 
 type Lister = Pick<EtcdEndpoint, 'memberList'>;
@@ -91,7 +92,9 @@ export function probeMembers$(options: MembersProbeOptions): Observable<MembersP
         memberList === undefined ? null : await progressOf(memberList, results, callOptions);
       const statuses = trackStalls(results.statuses, now());
       const queried = memberList?.members ?? [];
-      return { atMs: now(), members, asked: queried, statuses, faults: results.faults, progress };
+      const { faults, isFull } = results;
+      const answers = { statuses, faults, progress, ...(isFull && { isFull }) };
+      return { atMs: now(), members, asked: queried, ...answers };
     };
     return repeatProbe$(options, () => abortable$(probe));
   });

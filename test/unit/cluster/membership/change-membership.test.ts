@@ -48,6 +48,7 @@ interface Script {
   readonly lists?: readonly MemberList[];
   readonly removalsLastHour?: number;
   readonly removedBecause?: object;
+  readonly isFull?: boolean;
   readonly lockIsLost?: boolean;
   readonly lockTakesMs?: number;
   /** The sizes in the cluster record. If absent, there is no record. */
@@ -86,7 +87,10 @@ function cluster({ lists = [three, two], removalsLastHour = 0, ...script }: Scri
       if (progress === null) throw new Error('the leader cannot be asked');
       return progress ?? raftSamples({ ma: 1_002, mb: 1_002, mc: 990 }).first;
     },
-    grantLease: async () => `${++leases}`,
+    grantLease: async () => {
+      if (script.isFull) throw new EtcdError('no-space', 'database space exceeded');
+      return `${++leases}`;
+    },
     renewLease,
     revokeLease: async (id) => void revoked.push(id),
     memberList:
@@ -542,6 +546,13 @@ describe('the cap on removals (S14)', () => {
       expect(await revokedAfter('deadline')).toEqual([lock]);
     },
   );
+
+  test('without the lock, a removal stops if another member has just left', async () => {
+    const withoutB = { ...three, members: [member('a'), member('c')] };
+    const { deps, asked } = cluster({ lists: [three, withoutB], isFull: true });
+    const outcome = await changeMembership(removalOfGone, deps);
+    expect([outcome, asked]).toMatchObject([{ fault: { code: 'lock-lost' } }, []]);
+  });
 
   test('removals by others count to the cap', async () => {
     const { deps, asked } = cluster({ removalsLastHour: 3 });

@@ -58,6 +58,7 @@ describe('an announcement', () => {
   test.each<[string, Partial<Announcement>]>([
     ['of a running node', {}],
     ['with the CAs that etcd has loaded', { caMark: '0123abcd' }],
+    ['with removals from a full database', { removalMarks: ['0123abcd', '4567abcd'] }],
     ['with a Kubernetes node', { hostMark: '0123abcd' }],
     ['with the IDs of etcd processes', { runs: ['0123abcd', '4567abcd'] }],
     [

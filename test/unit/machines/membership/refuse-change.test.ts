@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../../../machines/facts.ts';
+import { memberHash } from '../../../../machines/member-hashes.ts';
 import type {
   ClusterEvidence,
   MembershipChange,
@@ -459,6 +460,41 @@ describe('S14: a cap on automatic removals', () => {
   ])('%s is refused once the cap is reached', (_, change) => {
     expect(refusedBy(change, { removedLastHour: ['m1', 'm2', 'm3'] })).toBe('S14');
     expect(refusedBy(change, { removedLastHour: ['m1', 'm2'] })).toBeNull();
+  });
+
+  const marks = (...names: string[]) => names.map((one) => memberHash(`m${one}`, peerUrlOf(one)));
+  const seen = (removalMarks: string[], changes: Partial<Peer> = {}) => ({
+    peers: [witness, peer('x', { clusterId: 'c1', removalMarks, ...changes })],
+  });
+  const lostDisk = peer('a', { data: 'lost', status: 'surveying' });
+
+  test.each<[string, Partial<ClusterEvidence>, string | null]>([
+    ['a peer saw', seen(marks('x')), 'S14'],
+    ['this node saw', { removalMarks: marks('x') }, 'S14'],
+    ['etcd has recorded too', seen(marks('1')), null],
+    ['was of the same disk', seen([memberHash('old', peerUrlOf('c'))]), null],
+    ['only a dead node announces', seen(marks('x'), { liveness: 'failed' }), null],
+    ['was in another cluster', seen(marks('x'), { clusterId: 'c2' }), null],
+  ])('counts, at most once, a removal from a full database that %s', (_, changes, rule) => {
+    const peers = changes.peers?.map((one) => ({ ...one, unreachable: ['mc'] })) ?? [witness];
+    const counted = { ...changes, peers, removedLastHour: ['m1', 'm2'] };
+    expect(refusedBy(sameAddress, counted)).toBe(rule);
+  });
+
+  test.each<[string, string[], Peer[]]>([
+    ['is missing', ['b', 'c', 'd', 'e'], []],
+    ['is replaced first', ['a', 'b', 'c', 'd', 'e'], [lostDisk]],
+  ])('without the lock, counts a member that %s', (_, names, others) => {
+    const five = evidence({
+      members: names.map((name) => member(name)),
+      statuses: statuses('b', 'd', 'e'),
+      peers: [witness, peer('d', { status: 'running', unreachable: ['mc'] }), ...others],
+      requiredSize: 5,
+    });
+    const refusal = (isLocked: boolean, maxRemovalsPerHour: number) =>
+      refuseChange(sameAddress, { ...five, isLocked }, { ...policy, maxRemovalsPerHour });
+    expect([refusal(true, 1), refusal(false, 2)]).toEqual([null, null]);
+    expect(refusal(false, 1)).toMatchObject({ rule: 'S14', command: expect.any(String) });
   });
 
   test.each([

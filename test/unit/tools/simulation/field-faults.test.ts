@@ -174,6 +174,29 @@ describe('a full database', () => {
     await expect(resultOf(run, client.put('a', '1'))).resolves.toBeDefined();
   });
 
+  /** Two of five nodes lose their disks, and the first one's e2d restarts before the second's. */
+  async function removalsAfterTwoLosses(maxRemovalsPerHour: number, apartMs: number) {
+    const run = await settledWorld([], { size: 5, maxRemovalsPerHour });
+    injectFault(run, 'database-full');
+    await run.pass(5_000);
+    for (const machine of run.world.machines.slice(3)) {
+      const start = machine.powerOff();
+      run.world.recordDiskLoss(machine);
+      machine.disk.wipe();
+      start();
+      await run.pass(apartMs);
+      if (apartMs > 10_000) machine.powerOff()();
+      await run.pass(apartMs);
+    }
+    await run.pass(30_000);
+    return [run.world.removals.length, isClusterHealthy(run.world)];
+  }
+
+  test.each([0, 300, 20_000])('S14: does not lift the limit on removals (%i ms)', async (ms) => {
+    expect(await removalsAfterTwoLosses(1, ms)).toEqual([1, false]);
+    expect(await removalsAfterTwoLosses(2, ms)).toEqual([2, true]);
+  });
+
   test('is not fixed by compaction alone', async () => {
     const run = await settledWorld();
     for (const machine of run.world.machines) machine.pauseE2d();
