@@ -125,5 +125,5 @@ function firstReplacedMs(lineages: readonly ExternalLineage[], id: string): numb
   const times = lineages
     .filter(({ newest }) => newest.record.replacedClusters?.some((one) => one.clusterId === id))
     .map(({ clusterSinceMs }) => clusterSinceMs);
-  return times.length > 0 ? Math.min(...times) : undefined;
+  return times.sort((a, b) => a - b)[0];
 }
