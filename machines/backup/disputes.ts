@@ -10,6 +10,8 @@ export interface Measurement {
   /** `behind`: it has caught up with Raft, and lacks that revision. */
   readonly finding: 'intact' | 'differs' | 'behind' | 'malformed';
   readonly digest: string | null;
+  /** Its digest at a revision that the backup may lack, if that was asked for. */
+  readonly laterDigest?: string | null;
   /** It has received a leader's database. This matters only if the backup is no witness. */
   readonly mayBeCopy?: true;
 }
@@ -101,6 +103,15 @@ export function confirmsHistory({
 }: Pick<Evidence, 'voters' | 'measurements'>): boolean {
   const intact = measurements.filter(isIntact);
   return hasTwoOriginals(intact) || intact.length >= Math.max(2, voters.length);
+}
+
+/** S36: tells whether these members agree on the writes that the backup lacks, so none needs a hash. */
+export function agreeOnLaterWrites(
+  memberIds: readonly MemberId[],
+  { measurements, lowerIds }: Pick<Evidence, 'measurements' | 'lowerIds'>,
+): boolean {
+  const digests = memberIds.map((id) => measurements.find((m) => m.memberId === id)?.laterDigest);
+  return lowerIds.length === 0 && digests.every((digest) => digest && digest === digests[0]);
 }
 
 function hasTwoOriginals(measurements: readonly Measurement[]): boolean {

@@ -19,7 +19,7 @@ export const checkCommand: Command = {
   },
   examples: [
     {
-      does: 'Exit with 1 on a problem. Each member in turn may pause writes to hash its data',
+      does: 'Exit with 1 on a problem. Without a usable backup, each member pauses writes in turn',
       line: 'e2d etcd check',
     },
     {

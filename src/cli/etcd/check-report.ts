@@ -228,7 +228,7 @@ function describeUncompared({ kind, uncompared }: DataReport): readonly string[]
 function describeBackupVerdict(data: DataReport, at: string): string {
   switch (data.kind) {
     case 'same':
-      return `All members have the same data as the backup ${at}.`;
+      return `All members have the same data ${at}, and agree with the backup.`;
     case 'differing': {
       const difference = `The data on ${joinWithAnd(data.names)} differs from the backup ${at}`;
       return data.backup === undefined
@@ -241,7 +241,7 @@ function describeBackupVerdict(data: DataReport, at: string): string {
         : `etcd's data contradicts the backup ${at}, which has not stored it yet (rule S38). ` +
             'Check that the backup runs, and run this check again before you replace a member.';
     case 'unknown':
-      return `${joinWithAnd(data.uncompared ?? [])} could not be compared. The others match the backup ${at}.`;
+      return `${joinWithAnd(data.uncompared ?? [])} could not be compared. The others have the same data ${at}, and agree with the backup.`;
   }
 }
 

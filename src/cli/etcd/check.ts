@@ -1,9 +1,10 @@
+import { agreeOnLaterWrites } from '../../../machines/backup/disputes.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../base/clock/clock.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import type { OpenSnapshots } from '../../cluster/backup/open-snapshots.ts';
 import { compareData } from '../../cluster/membership/compare-data.ts';
-import { queryViews } from '../../cluster/membership/compare-members.ts';
+import { type QueriedMember, queryViews } from '../../cluster/membership/compare-members.ts';
 import { newestOf } from '../../cluster/rolling-restart/plan-version.ts';
 import { withLocalBackup } from '../backup/local-backup.ts';
 import { type ClusterCall, inCluster } from '../cluster/cluster-session.ts';
@@ -65,10 +66,13 @@ async function check(call: ClusterCall, status: StatusReport | null, found: Diff
   const { etcd, bounds, known, invocation } = call;
   const { terminal } = invocation;
   const views = await queryViews(known.endpoints, [etcd.url]);
-  const backup = found && isConclusive(found.examined, views) ? found : null;
+  const backup = found && isConclusive(found.examined, views.queried) ? found : null;
   const onHashing = (notice: string) => terminal.err(`${notice}\n`);
   const comparison = backup
-    ? { revision: backup.examined.revision, members: views.queried.map(({ view }) => view) }
+    ? {
+        revision: comparedRevision(backup.examined),
+        members: views.queried.map(({ view }) => view),
+      }
     : await compareData(etcd.url, { endpoints: known.endpoints, onHashing, signal: bounds.signal });
   const { alarms } = await etcd.status(bounds);
   const report = checkReport({ alarms, comparison, examined: backup?.examined, status, newestOf });
@@ -100,15 +104,13 @@ const credentialsNote =
   'Add your usual connection and login options to each command. If etcdctl reports "unhealthy ' +
   'cluster", wait 10 seconds, and repeat that command before you continue.';
 
-/** The backup cannot vouch for a member that it could not read, or for writes that it lacks. */
-function isConclusive(
-  { judgement, measurements, revision }: Examined,
-  { queried }: Awaited<ReturnType<typeof queryViews>>,
-): boolean {
-  if (judgement.kind !== 'intact') return true;
-  const isCovered = ({ memberId }: { readonly memberId: string }, reached: number) =>
-    reached <= revision && measurements.some((one) => one.memberId === memberId);
-  return queried.every(
-    ({ reached }) => !reached || isCovered(reached.status, reached.status.revision),
-  );
+/** The members' hashes must decide if one could not be read, or differs in writes that the backup lacks. */
+function isConclusive(examined: Examined, queried: readonly QueriedMember[]): boolean {
+  const reachedIds = queried.flatMap(({ reached }) => reached?.status.memberId ?? []);
+  return examined.judgement.kind !== 'intact' || agreeOnLaterWrites(reachedIds, examined);
+}
+
+/** A difference from the backup is at its last verified revision, but agreement can reach further. */
+function comparedRevision({ judgement, revision, laterRevision }: Examined): number {
+  return judgement.kind === 'intact' ? Math.max(revision, laterRevision) : revision;
 }

@@ -21,6 +21,8 @@ const pollMs = 1_000;
 export interface Examined extends Examination {
   readonly lineage: string;
   readonly arbiter: Arbiter;
+  /** etcd's revision when the examination began. */
+  readonly laterRevision: number;
 }
 
 /** Returns the status of the queried node, or of the local `e2d backup`. */
@@ -57,7 +59,7 @@ export async function examineMembers(
     clock,
     onProblem: (message) => printWarnings([message], invocation),
   });
-  const { clusterId, dbSizeBytes } = await etcd.status(bounds);
+  const { clusterId, dbSizeBytes, revision: laterRevision } = await etcd.status(bounds);
   // `e2d backup` can start a lineage with each new history.
   const name = (status?.backupOnly ? null : status?.cluster.lineage) ?? { clusterId };
   const readLatest = async () => {
@@ -70,10 +72,11 @@ export async function examineMembers(
     const found = await arbiter.examine({
       lineage,
       endpoint: known.endpoints.at(etcd.url),
+      laterRevision,
       signal,
     });
     await refreshStatus(call);
-    return found && { ...found, lineage, start, arbiter };
+    return found && { ...found, lineage, start, arbiter, laterRevision };
   };
   invocation.terminal.err('Comparing the members with the backup, one at a time.\n');
   const first = await examine();

@@ -73,9 +73,18 @@ test('S38: a member that both the majority and the backup contradict is replaced
   await cluster.isHealthy();
   expect(await balances()).toEqual([correct, correct, correct]);
 
+  // S36: the backup lacks the latest writes, but no member is hashed for them.
+  const writer = cluster.writer();
+  await writer.hasWritten(20);
+  const busy = await crashed.run('etcd', 'check');
+  await writer.stop();
+  expect(busy.stdout).toMatch(/All members have the same data .*, and agree with the backup/);
+  expect(busy.stderr).not.toContain('hashes');
+
   const empty = ['--snapshot-backup-url', `file://${temporaryDirectory()}`];
   const { stderr } = await crashed.run('etcd', 'check', ...empty);
   expect(stderr).toContain('the members are only compared with each other');
+  expect(stderr).toContain('Each may pause its writes while it hashes');
 });
 
 test('S38: two members with the same damage do not replace the intact one', async () => {

@@ -49,7 +49,7 @@ export interface ArbiterDeps extends MeasureDeps {
   readonly otherMembers?: OtherMembers | undefined;
 }
 
-interface Inquiry extends Bounds {
+interface Inquiry extends Bounds, Pick<ExaminationRequest, 'laterRevision'> {
   readonly endpoint: EtcdEndpoint;
   readonly seat: Seat;
   readonly end: StoredEnd;
@@ -82,6 +82,8 @@ export interface ExaminationRequest extends Bounds {
   readonly endpoint: EtcdEndpoint;
   /** If none of these newly differs, no other member is read. By default, all are. */
   readonly suspectIds?: readonly MemberId[];
+  /** The same read also yields each member's digest at this revision, or at the backup's if higher. */
+  readonly laterRevision?: number;
 }
 
 /** S38: measures the members, has them judged, and knows which of them may be backed up. */
@@ -122,7 +124,7 @@ export class Arbiter {
       all.length >= suspectIds.length &&
       !(standing.dispute || standing.isUnconfirmed) &&
       all.every((one) => isIntact(one) || this.verdicts.isCertain(seat, one.memberId));
-    const inquiry = { endpoint, seat, end, firstIds: suspectIds, isEnough: hasNothingNew, signal };
+    const inquiry = { ...request, seat, end, firstIds: suspectIds, isEnough: hasNothingNew };
     const evidence = { ...standing, ...(await this.#gather(inquiry)) };
     const result = { ...evidence, revision: end.point.revision, seat };
     const memberIds = idsOf(evidence.measurements.filter((one) => !isIntact(one)));
@@ -315,7 +317,7 @@ export class Arbiter {
   /** S36: reads one voter at a time, beginning with the one that has waited longest. */
   #gather(inquiry: Inquiry): Promise<Evidence> {
     const { endpoint, seat, end, known = [], firstIds = [], isEnough, signal } = inquiry;
-    const { readUntil = signal } = inquiry;
+    const { readUntil = signal, laterRevision } = inquiry;
     const deps = { ...this.#deps, signal };
     const rank = ({ memberId }: { readonly memberId: MemberId }) =>
       firstIds.includes(memberId) ? -2 : (this.readAtMs.get(memberId) ?? -1);
@@ -324,7 +326,7 @@ export class Arbiter {
       const measurements = [...known];
       for (const member of members.toSorted((a, b) => rank(a) - rank(b))) {
         if (idsOf(known).includes(member.memberId) || isEnough?.(measurements)) continue;
-        const reading = measure(member, end, { ...deps, signal: readUntil });
+        const reading = measure(member, end, { ...deps, laterRevision, signal: readUntil });
         const measurement = await untilAborted(reading, readUntil).catch(() => null);
         signal.throwIfAborted();
         if (measurement === null) continue;

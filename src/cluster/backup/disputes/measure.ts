@@ -50,9 +50,9 @@ export function endOfKeys(keys: KeyDigests): StoredEnd {
 export async function measure(
   { memberId, endpoint, catchUp }: MeasuredMember,
   end: StoredEnd,
-  deps: MeasureDeps & Bounds,
+  deps: MeasureDeps & Bounds & { readonly laterRevision?: number | undefined },
 ): Promise<Measurement | null> {
-  const { clock, signal } = deps;
+  const { clock, signal, laterRevision } = deps;
   const bounds = { signal, timeoutMs: answerTimeoutMs };
   try {
     // Without quorum, a member may be lagging, or still have the history from before a revert.
@@ -69,6 +69,7 @@ export async function measure(
       memberId,
       finding,
       digest: digestAtEnd(keys, end),
+      ...(laterRevision && { laterDigest: keys.at(Math.max(laterRevision, end.point.revision)) }),
       ...(await copyOf(endpoint, signal)),
     };
   } catch (error) {

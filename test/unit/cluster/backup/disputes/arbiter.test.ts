@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { agreeOnLaterWrites } from '../../../../../machines/backup/disputes.ts';
 import { planRetention } from '../../../../../machines/backup/retention.ts';
 import type { FollowedChanges } from '../../../../../machines/backup/snapshot-facts.ts';
 import { isE2dEntry } from '../../../../../machines/backup/snapshot-order.ts';
@@ -790,3 +791,21 @@ test('S38: unverified changes of a member that skipped writes start no dispute',
   await writer.take();
   expect(await outcome()).toEqual({ ...continued, history: 1 });
 });
+
+test.each([
+  { third: ['a=1', 'b=2', 'c=3'], agree: true },
+  { third: ['a=9', 'b=2'], agree: false },
+  { third: ['a=1'], agree: false },
+])(
+  'S36: one read also compares the writes that the backup lacks: $third',
+  async ({ third, agree }) => {
+    const { set, endpoints, writerAt } = await backedUp(3);
+    set([...stored, 'a=1', 'b=2'], [...stored, 'a=1', 'b=2'], [...stored, ...third]);
+    const request = { endpoint: endpoints[0], laterRevision: 6, signal };
+    const found = (await writerAt(0).manager.arbiter.examine(request)) ?? expect.unreachable();
+    expect(found).toMatchObject({ judgement: { kind: 'intact' }, revision: 4 });
+    expect(agreeOnLaterWrites(['0', '1', '2'], found)).toBe(agree);
+    expect(agreeOnLaterWrites(['0', '1', 'unread'], found)).toBe(false);
+    expect(agreeOnLaterWrites(['0', '1'], { ...found, lowerIds: ['1'] })).toBe(false);
+  },
+);
