@@ -137,10 +137,11 @@ async function acceptHistory(id: string, store: ListedStore, approve: Approve) {
   await approve(dispute);
   await settleDispute(objects, dispute, signer);
   const earlier = pointArgument(endOfHistory(dispute.snapshotId));
-  return (
-    `Accepted the latest history, which ends the dispute. Every node shows this within a minute.\n` +
-    `The earlier one can be restored as ${earlier} until it expires.`
-  );
+  const outcome =
+    isE2dEntry(entry) && entry.isSettled
+      ? 'This dispute has already ended in favor of the latest history.'
+      : 'Accepted the latest history, which ends the dispute. Every node shows this within a minute.';
+  return `${outcome}\nThe earlier one can be restored as ${earlier} until it expires.`;
 }
 
 /** S34: confirms a change of the encryption key. */

@@ -34,8 +34,13 @@ test('S38: --accept settles a dispute only with the snapshot that starts it', as
   expect((await accept(before.id)).err).toContain(since.id);
   expect(await accept(since.id, '--all')).toMatchObject({ exit: 2 });
   expect(isSettled()).toBe(false);
-  expect((await accept(since.id)).out).toContain(`${before.id}@latest`);
+  const { out } = await accept(since.id);
+  expect(out).toContain('ends the dispute');
+  expect(out).toContain(`${before.id}@latest`);
   expect(isSettled()).toBe(true);
+  const repeated = await accept(since.id);
+  expect(repeated).toMatchObject({ exit: 0, out: expect.stringContaining('already ended') });
+  expect(repeated.out).not.toContain('ends the dispute');
 });
 
 test('S38: --accept takes the start of any later history of the dispute', async () => {
