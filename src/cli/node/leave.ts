@@ -10,7 +10,9 @@ import {
   followDeparture,
   planDeparture,
   type ReachedCluster,
+  readShortfall,
   requestDeparture,
+  type Shortfall,
 } from '../../cluster/membership/departure.ts';
 import { callerOf } from '../cluster/caller.ts';
 import { type ClusterCall, inCluster } from '../cluster/cluster-session.ts';
@@ -69,7 +71,8 @@ export async function runDeparture(
       ? 'its node or a standby node will join as a new member'
       : `to undo this, run ${quotedCommand('node', 'return', name)}`;
     print(`${name} ${done}; ${nextStep}.`);
-    if (isAwaited && plan.remaining < plan.desiredSize) print(describeShortfall(plan));
+    const shortfall = isAwaited && (await readShortfall(plan, cluster));
+    if (shortfall) print(describeShortfall(shortfall));
     return 0;
   });
 }
@@ -92,8 +95,7 @@ function describeDeparture(
     : `${after}. No standby node is available to replace it.`;
 }
 
-function describeShortfall({ remaining, desiredSize, margin }: DeparturePlan): string {
-  const missing = desiredSize - remaining;
+function describeShortfall({ missing, margin }: Shortfall): string {
   return (
     `The cluster is ${missing === 1 ? 'one member' : `${missing} members`} short, and tolerates ` +
     `${countOf(margin, 'failure')} until a new member has joined. Run "e2d status" to follow that.`

@@ -24,6 +24,7 @@ import {
   readClusterRequests,
   storeDepartureRequest,
 } from '../../adapters/etcd/e2d-keys/cluster-requests.ts';
+import { queryMembers } from '../../adapters/etcd/probes/member-statuses.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import type { HashingDeps } from './compare-data.ts';
 import { disarmCorruptAlarm, mustDisarmForReplace } from './corrupt-alarm.ts';
@@ -89,13 +90,12 @@ export async function planDeparture(
   const { record, orders } = await readClusterRequests(etcd, bounds);
   // Other members may have been asked to leave and still be listed.
   const remaining = seen.members.filter((one) => one !== member && !isToLeave(one, record));
-  const healthy = healthyVoters(remaining, seen.statuses);
   const before = record.leaving?.find(({ id }) => id === member.id);
   return {
     member,
     leaving: { id: member.id, name: memberName(member), ...after },
     remaining: remaining.length,
-    margin: Math.max(0, quorumMargin(healthy.length, votersOf(remaining).length)),
+    margin: marginOf(remaining, seen),
     desiredSize: desiredSizeOf(record),
     standbys: standingBy(report, seen.members, record),
     isAlreadyRequested:
@@ -103,6 +103,11 @@ export async function planDeparture(
     seen,
     requests: { record, orders },
   };
+}
+
+function marginOf(members: readonly Member[], { statuses }: Pick<ClusterObservation, 'statuses'>) {
+  const healthy = healthyVoters(members, statuses);
+  return Math.max(0, quorumMargin(healthy.length, votersOf(members).length));
 }
 
 function lastMemberError(name: string): E2dError {
@@ -210,6 +215,27 @@ export async function followDeparture(
   const { leaving = [] } = requests?.record ?? { leaving: [member] };
   if (!leaving.some(({ id }) => id === member.id)) throw cancelledError(member);
   return false;
+}
+
+export interface Shortfall extends Pick<DeparturePlan, 'margin'> {
+  readonly missing: number;
+}
+
+/**
+ * S24: counts the voters again, because others may have joined while the removal was waiting.
+ * Returns null if none is missing, or no member answers.
+ */
+export async function readShortfall(
+  { desiredSize }: Pick<DeparturePlan, 'desiredSize'>,
+  { everywhere, endpoints, bounds }: Pick<ReachedCluster, 'everywhere' | 'endpoints' | 'bounds'>,
+): Promise<Shortfall | null> {
+  const list = await Promise.any(everywhere.map((etcd) => etcd.memberList(bounds))).catch(
+    () => null,
+  );
+  const members = votersOf(list?.members ?? []);
+  if (list === null || members.length >= desiredSize) return null;
+  const answers = await queryMembers({ ...list, members }, endpoints, bounds);
+  return { missing: desiredSize - members.length, margin: marginOf(members, answers) };
 }
 
 function cancelledError(member: Member): E2dError {
