@@ -56,7 +56,7 @@ export function isUndecided(verdict: DataVerdict): boolean {
 }
 
 /**
- * S38: a member forgets in a restart that it has copied the leader, so a majority may be one damaged
+ * S38: restarts make members forget that one has copied another, so a majority may be one damaged
  * database. `answer` is null without a backup store.
  */
 export function withBackupAnswer(verdict: DataVerdict, answer: BackupAnswer | null): DataVerdict {

@@ -1,4 +1,5 @@
 import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
+import { findSentCopies } from '../../adapters/etcd/probes/known-copies.ts';
 import { type MemberComparison, type QueriedMember, queryViews } from './compare-members.ts';
 
 /** S36: whoever hashes a live member says so first. */
@@ -27,11 +28,14 @@ export async function compareData(clientUrl: string, deps: HashingDeps): Promise
   deps.onHashing(notice);
   const hashes = await hashInTurn(queried, revision ?? 0, deps.signal);
   const differ = new Set(hashes.values()).size > 1;
+  const senders = differ ? queried.flatMap(({ reached }) => reached?.endpoint ?? []) : [];
+  const copyIds = await findSentCopies(senders, { timeoutMs });
   const members = queried.map(async (member) => {
     // Ask after hashing, because the leader can send its database at any time. Without a
     // response, assume that it did.
     const mayBeCopy =
-      differ && (await member.reached?.endpoint.wasSentDatabase({ timeoutMs }).catch(() => true));
+      copyIds.some((id) => id === member.reached?.status.memberId) ||
+      (differ && (await member.reached?.endpoint.wasSentDatabase({ timeoutMs }).catch(() => true)));
     return { ...member.view, hash: hashes.get(member) ?? null, ...(mayBeCopy && { mayBeCopy }) };
   });
   return { revision, members: await Promise.all(members) };

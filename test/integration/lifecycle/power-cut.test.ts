@@ -72,5 +72,7 @@ test('S2: a corrupt leader and its copy do not outvote the healthy member', asyn
   const { length } = second.log;
   second.start();
   await second.hasLogged(warningPattern, 90_000, length);
+  // S38: the copy has restarted, so only its sender can tell this command.
+  expect((await callE2d('etcd', 'check', '--data-dir', odd.dataDir)).out).toMatch(warningPattern);
   await staysTrue(async () => expect(await second.movedAside()).toEqual([]), { forMs: 5_000 });
 });

@@ -28,6 +28,7 @@ import {
   parseDatabaseSize,
   parseHasReceivedSnapshot,
   parseIsDefragmenting,
+  parseSnapshotRecipients,
   parseTransfers,
   readVersions,
   rolesOf,
@@ -113,6 +114,7 @@ function httpCallsOf(route: HttpRoute) {
     transfers: (call) => metricsText(call).then(parseTransfers),
     isDefragmenting: (call) => metricsText(call).then(parseIsDefragmenting),
     wasSentDatabase: (call) => metricsText(call).then(parseHasReceivedSnapshot),
+    databaseRecipients: (call) => metricsText(call).then(parseSnapshotRecipients),
     versions: (call) => route((url, tls) => readVersions(url, tls, call), call),
     raftProgress: (call) => route((url, tls) => readRaftProgress(url, tls, call), call),
     async commandLine(call) {

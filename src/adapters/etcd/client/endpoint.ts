@@ -237,6 +237,8 @@ export interface EtcdEndpoint {
   transfers(options?: CallOptions): Promise<number>;
   /** Returns true if the member has installed a snapshot from the leader since it started. */
   wasSentDatabase(options?: CallOptions): Promise<boolean>;
+  /** Returns the members to which it has sent its database, as their leader, since it started. */
+  databaseRecipients(options?: CallOptions): Promise<readonly MemberId[]>;
   /** Also true while a defragmentation waits for a snapshot stream to end. */
   isDefragmenting(options?: CallOptions): Promise<boolean>;
   /** Compacts the history before a revision on all members. Resolves when this member is done. */

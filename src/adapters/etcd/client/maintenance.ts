@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import type { MemberId } from '../../../../machines/facts.ts';
 import type { QuotaUsageReport } from '../../../../machines/status-report.ts';
 import type { Connection, EndpointTls } from './connection.ts';
 import { idToWire } from './decode.ts';
@@ -95,6 +96,12 @@ export function parseTransfers(text: string): number {
 export function parseHasReceivedSnapshot(text: string): boolean {
   const names = ['success', 'inflights_total'].map((end) => `etcd_network_snapshot_receive_${end}`);
   return names.some((name) => sumOf(text, { name, label: '' }) > 0);
+}
+
+/** Returns the members to which a member's metrics show that it has sent a snapshot. */
+export function parseSnapshotRecipients(text: string): readonly MemberId[] {
+  const samples = text.matchAll(/^etcd_network_snapshot_send_success{To="(\w+)"} [1-9]/gm);
+  return [...samples].flatMap(([, id]) => id ?? []);
 }
 
 export function parseIsDefragmenting(text: string): boolean {

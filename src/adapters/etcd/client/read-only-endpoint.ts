@@ -21,6 +21,7 @@ export const isReadOnlyMethod: Readonly<Record<Method, boolean>> = {
   quotaUsage: true,
   metrics: true,
   wasSentDatabase: true,
+  databaseRecipients: true,
   isDefragmenting: true,
   transfers: true,
   versions: true,

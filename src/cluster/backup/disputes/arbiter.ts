@@ -14,6 +14,7 @@ import { confirmedHistoryKey } from '../../../../machines/backup/verdict-records
 import { loadingMs } from '../../../../machines/database-time.ts';
 import type { MemberId } from '../../../../machines/facts.ts';
 import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
+import { findSentCopies } from '../../../adapters/etcd/probes/known-copies.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import { untilAborted } from '../../../adapters/object-stores/retry.ts';
 import { deadline, linkedTo } from '../../../base/clock/deadline.ts';
@@ -32,7 +33,13 @@ import {
   measure,
   verifiedPartOf,
 } from './measure.ts';
-import { type OtherMembers, type Seat, seatOf, withOtherVoters } from './other-members.ts';
+import {
+  answerTimeoutMs,
+  type OtherMembers,
+  type Seat,
+  seatOf,
+  withOtherVoters,
+} from './other-members.ts';
 import { MemberVerdicts } from './verdict-store.ts';
 
 /** S30: whatever waits for one more read must not count as stalled, which it does after 30 s. */
@@ -323,14 +330,18 @@ export class Arbiter {
       firstIds.includes(memberId) ? -2 : (this.readAtMs.get(memberId) ?? -1);
     return withOtherVoters(deps.otherMembers, { ...seat, signal }, async (others) => {
       const members = [{ memberId: seat.memberId, endpoint }, ...others];
-      const measurements = [...known];
+      const senders = members.map((member) => member.endpoint);
+      const copyIds = await findSentCopies(senders, { signal, timeoutMs: answerTimeoutMs });
+      const withCopyMark = (one: Measurement): Measurement =>
+        copyIds.includes(one.memberId) ? { ...one, mayBeCopy: true } : one;
+      const measurements = known.map(withCopyMark);
       for (const member of members.toSorted((a, b) => rank(a) - rank(b))) {
         if (idsOf(known).includes(member.memberId) || isEnough?.(measurements)) continue;
         const reading = measure(member, end, { ...deps, laterRevision, signal: readUntil });
         const measurement = await untilAborted(reading, readUntil).catch(() => null);
         signal.throwIfAborted();
         if (measurement === null) continue;
-        measurements.push(measurement);
+        measurements.push(withCopyMark(measurement));
         this.readAtMs.set(member.memberId, deps.clock.nowMs());
       }
       const lowerIds = await findLowerMembers(members, deps);

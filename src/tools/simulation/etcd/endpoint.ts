@@ -105,6 +105,7 @@ function maintenanceMethods({ call }: Calls) {
         local(({ isNew }) => isNew),
         options,
       ),
+    databaseRecipients: () => Promise.resolve([]),
     isDefragmenting: () => Promise.reject(unsupported('isDefragmenting')),
     transfers: () => Promise.resolve(0),
     defragment: (options) => call(defragment, options),

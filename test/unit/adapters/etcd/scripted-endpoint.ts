@@ -16,6 +16,7 @@ export function scriptedEndpoint(
     hashKv: refuse,
     quotaUsage: refuse,
     wasSentDatabase: refuse,
+    databaseRecipients: refuse,
     isDefragmenting: refuse,
     transfers: refuse,
     compact: refuse,

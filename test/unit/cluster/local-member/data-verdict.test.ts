@@ -97,6 +97,12 @@ test('S2: a late comparison finishes once a majority reports the same hash', asy
   expect(recordCompared, 'for the next e2d').toHaveBeenCalledOnce();
 });
 
+test('S38: a copy that has restarted does not help its sender to condemn a member', async () => {
+  const { look, resources } = lateComparison({ a: 7, b: 8, c: 8 });
+  resources.endpoints.at(clientUrlOf('b')).databaseRecipients = async () => [member('c').id];
+  expect((await look(0)).dataVerdict).toEqual({ kind: 'differing', names: ['a'], copies: ['c'] });
+});
+
 test('S38: a dispute is compared again as soon as one of its members has left', async () => {
   const { look, hashes, resources } = lateComparison({ a: 7, b: 8, c: 9 });
   const { voters } = resources;

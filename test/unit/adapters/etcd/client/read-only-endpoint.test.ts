@@ -11,6 +11,7 @@ const readOnlyMethods = [
   ...['memberList', 'status', 'raftProgress', 'linearizableRead', 'serializableRead', 'get'],
   ...['keySizes', 'countKeys', 'timeToLive', 'quotaUsage', 'transfers', 'versions', 'roles'],
   'wasSentDatabase',
+  'databaseRecipients',
   'isDefragmenting',
   'metrics',
   'commandLine',

@@ -54,6 +54,7 @@ async function backedUp(size: number, { isFirstAlone = false } = {}) {
       if (revision < etcds[at].compacted) throw new EtcdError('compacted', 'It is compacted.');
     },
     wasSentDatabase: async () => copies.includes(at),
+    databaseRecipients: async (): Promise<string[]> => [],
     memberList: async () => ({ clusterId: 'c1', members }),
   }));
   const objects = new MemoryStore();
@@ -282,6 +283,14 @@ test('S38: a known copy neither confirms a snapshot nor outvotes it', async () =
     await writerAt(0).take();
     expect(await outcome()).toMatchObject({ asks: true, offersUndo: false });
   }
+});
+
+test.each([0, 1])('S38: a copy that has restarted is known from its sender, %i', async (sender) => {
+  const histories = [damaged, stored, sender === 0 ? damaged : stored].map(later);
+  const { endpoints, writerAt, outcome } = await threeAfter(5, ...histories);
+  endpoints[sender].databaseRecipients = async () => ['2'];
+  await writerAt(0).take();
+  expect(await outcome()).toMatchObject({ asks: true, offersUndo: false });
 });
 
 test('S38: two members that differ start a dispute, which the third one ends', async () => {
