@@ -1,5 +1,6 @@
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import { quotedCommand } from '../../../machines/suggested-command.ts';
+import { isKubernetesValue } from '../../adapters/kubernetes/object-summary.ts';
 import type { PlannedKey, RestoreOptions } from './key-plan.ts';
 import { printableKey } from './selector.ts';
 
@@ -18,6 +19,13 @@ export function overwriteAdvice({ key }: PlannedKey): string {
 
 /** The same advice without the key, so that the preview lists many keys under one message. */
 export const overwriteOnlyIt = 'select only this key with --key, and pass --overwrite';
+
+/** S37: an undo adds an object's dependents to any selection, and `--overwrite` covers them too. */
+export function dependentsNote({ stored }: Pick<PlannedKey, 'stored'>): string {
+  return isKubernetesValue(stored)
+    ? ' That also discards later changes to any dependents that were deleted with it, so read the preview.'
+    : '';
+}
 
 /** An object with a finalizer is written once more when its deletion begins. */
 export function previousVersionCommand({ key, stored }: PlannedKey): string {

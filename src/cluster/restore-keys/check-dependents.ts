@@ -45,7 +45,7 @@ export async function checkDependents(
   );
   const refuse = (planned: PlannedKey, problem: string) => {
     const verb = planned.live === undefined ? 'restore' : 'undo';
-    const message = `${problem} To ${verb} it anyway, pass --force.`;
+    const message = `${problem} To ${verb} it anyway, pass --force, which also overrides the checks of all other keys in this preview.`;
     refuseUnlessForced(planned, { reason: 'dependent-missing', message }, options);
   };
   for (const planned of objects.values()) {

@@ -81,7 +81,7 @@ async function keepNewVolume(
 
 const encryptedMessage =
   'It is encrypted, so e2d cannot see its claim or its reclaim policy. Without the claim, ' +
-  'Kubernetes may destroy its data. Restore the claim first, and then pass --force.';
+  'Kubernetes may destroy its data. Restore the claim first, and then pass --force for only this key.';
 const unseenVolumeMessage =
   'It was created again, and is encrypted, so e2d cannot see its new volume. Kubernetes destroys ' +
   "that volume's data, unless its reclaim policy is Retain. Check that, and pass --force for only this key.";

@@ -31,7 +31,7 @@ import { decodeAsServed } from '../../adapters/kubernetes/served-version.ts';
 import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
 import { isBoundByUid, isReplaceable, undoRules } from '../../adapters/kubernetes/undo-rules.ts';
 import { contentOf, essenceOf } from '../../adapters/kubernetes/value-content.ts';
-import { overwriteAdvice, overwriteOnlyIt, readAdvice } from './advice.ts';
+import { dependentsNote, overwriteAdvice, overwriteOnlyIt, readAdvice } from './advice.ts';
 import type { Definitions } from './definitions.ts';
 import {
   addWarning,
@@ -187,7 +187,7 @@ async function planPatch(existing: Existing, outcome: Outcome, options: RestoreO
   const conflict = (cause: string) =>
     refuse(
       'conflict',
-      `${cause} Correct it with kubectl. To discard all later changes to it instead, ${overwriteOnlyIt}.`,
+      `${cause} Correct it with kubectl. To discard all later changes to it instead, ${overwriteOnlyIt}.${dependentsNote(planned)}`,
     );
   if (edits.length === 0) return conflict('It was changed again since.');
   const conflicts: FieldPath[] = [];

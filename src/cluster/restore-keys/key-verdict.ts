@@ -13,7 +13,7 @@ import {
   isStoppedWhenMarked,
 } from '../../adapters/kubernetes/undo-rules.ts';
 import { contentAt } from '../../adapters/kubernetes/value-content.ts';
-import { overwriteOnlyIt } from './advice.ts';
+import { dependentsNote, overwriteOnlyIt } from './advice.ts';
 import type {
   LiveSummary,
   Outcome,
@@ -166,7 +166,7 @@ function conflictMessage({ key, stored, live }: Compared, { deletedAt }: Outcome
     stored.encryptionKey === undefined
       ? ''
       : ' It is encrypted, so that may be only its status. If that write is a part of the mistake, pass its ID too.';
-  return `It was changed again since, and that change stays.${hidden} To discard the change, ${overwriteOnlyIt}.`;
+  return `It was changed again since, and that change stays.${hidden} To discard the change, ${overwriteOnlyIt}.${dependentsNote({ stored })}`;
 }
 
 async function liveDigestOf(key: string, found: LiveValue | undefined, root: string) {

@@ -425,6 +425,12 @@ describe('S37: the advice', () => {
       await undo(web, [deployment('good'), deployment('bad'), deployment('other')]),
     ];
     for (const { message } of conflicts) expect(message).toContain(narrow);
+    expect(conflicts[1]?.message).toContain('also discards later changes to any dependents');
+    expect(conflicts[0]?.message, 'it is no object').not.toContain('dependents');
+  });
+
+  test('to pass --force says that it applies to the other keys too', async () => {
+    expect((await undo(db, [set(1), set(0)])).message).toMatch(/--force, .* all other keys/);
   });
 
   test('is not to create a Service that exists', async () => {
