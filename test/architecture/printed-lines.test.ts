@@ -74,7 +74,7 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/kubernetes.md: Run as a DaemonSet': 'test/pods/daemonset.test.ts runs it',
   'docs/migration/etcd-manager.md: Migrate from etcd-manager':
     'test/integration/cluster/adoption/kubernetes.test.ts does the same, except the backup flags',
-  'docs/migration/etcd-manager.md: Undo': 'needs etcd-manager',
+  'docs/migration/etcd-manager.md: Reverse the migration': 'needs etcd-manager',
   'docs/operations/addresses.md: Listen on other addresses than you advertise':
     'needs NAT in front of the node',
   'docs/operations/aws.md: Run in an AWS Auto Scaling group': 'needs cloud machines',

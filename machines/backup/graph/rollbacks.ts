@@ -27,7 +27,7 @@ export function rollBacksIn(newestFirst: readonly E2dEntry[]): readonly RollBack
 }
 
 export const undoneHistoryWarning =
-  'This restore point is of a history that a revert undid. The restore discards all writes since ' +
+  'This restore point is of a history that a revert discarded. The restore discards all writes since ' +
   'that revert, whatever their revision.';
 
 export const contradictedHistoryWarning =

@@ -40,7 +40,9 @@ export async function run(invocation: Invocation): Promise<number> {
     const message = 'This member will no longer be repaired automatically.';
     await confirmUnlessYes({ sentence: message, word: name }, invocation, signal);
     await release(plan, host);
-    terminal.out(sanitizeLines(`e2d no longer manages ${name}. To undo this, run "e2d adopt".\n`));
+    terminal.out(
+      sanitizeLines(`e2d no longer manages ${name}. To reverse this, run "e2d adopt".\n`),
+    );
     return 0;
   });
 }

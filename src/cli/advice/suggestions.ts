@@ -28,9 +28,9 @@ interface Known {
 
 /**
  * A command starts a line, or follows a quote, a colon, `$(`, `kubectl exec` or a receipt's label
- * `to undo`. Elsewhere the same words are prose, such as the reason for a pause.
+ * `to reverse`, formerly `to undo`. Elsewhere the same words are prose, such as a pause's reason.
  */
-const commandStart = '(?=e2d )(?<=^ *|^ *to undo +|["`]|: +| exec -it \\S+ -- |\\$\\()';
+const commandStart = '(?=e2d )(?<=^ *|^ *to (?:reverse|undo) +|["`]|: +| exec -it \\S+ -- |\\$\\()';
 
 /**
  * Splits a message into its text and its suggested commands. A message arrives as text, because it

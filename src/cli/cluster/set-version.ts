@@ -101,7 +101,7 @@ function describeRollback(from: string, to: string): readonly string[] {
     return [
       `etcd first downgrades the data on all members to ${after}, and behaves like ${after} ` +
         'from then on.',
-      `To undo this, request ${from} again. Once the last member runs ${after}, that is a ` +
+      `To reverse this, request ${from} again. Once the last member runs ${after}, that is a ` +
         'normal upgrade.',
     ];
   }

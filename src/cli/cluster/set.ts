@@ -33,7 +33,7 @@ export async function run(invocation: Invocation): Promise<number> {
   }
   if (size !== undefined && platformOf(process.env).kind === 'helm') {
     invocation.terminal.err(
-      'Warning: this adds or deletes no pods, and the next "helm upgrade" undoes it. To resize ' +
+      'Warning: this adds or deletes no pods, and the next "helm upgrade" reverses it. To resize ' +
         'permanently, upgrade the release with another replicaCount.\n',
     );
   }

@@ -69,7 +69,7 @@ export async function runDeparture(
     const done = isAwaited ? 'has left the cluster' : 'was asked to leave';
     const nextStep = after.mayReturn
       ? 'its node or a standby node will join as a new member'
-      : `to undo this, run ${quotedCommand('node', 'return', name)}`;
+      : `to reverse this, run ${quotedCommand('node', 'return', name)}`;
     print(`${name} ${done}; ${nextStep}.`);
     const shortfall = isAwaited && (await readShortfall(plan, cluster));
     if (shortfall) print(describeShortfall(shortfall));

@@ -236,7 +236,7 @@ function describeRollbackLoss(preview: PreviewInput): string {
   if (preview.isOfPast) {
     return 'ALL writes after this snapshot, which is from before the last restore';
   }
-  if (preview.undoesRestore) return 'ALL writes since the last restore. This undoes that restore';
+  if (preview.undoesRestore) return 'ALL writes since the last restore. This reverses that restore';
   if (entry.kind !== 'e2d' || entry.record.lineage !== report.cluster.lineage) {
     return "ALL data in the cluster. This snapshot is not from the cluster's lineage";
   }

@@ -15,7 +15,7 @@ export function renderReceipt(receipt: RestoreReceipt, path: string): string {
   // Both histories use the same revision numbers, so a range would understate the loss.
   const event = undoneBy(receipt.warnings);
   const rows: readonly Row[] = [
-    ['kept', event ? `${kept}, of the history that a ${event} undid` : kept],
+    ['kept', event ? `${kept}, of the history that a ${event} discarded` : kept],
     ...keyCountRows(receipt.keys),
     ['digest', describeVerification(receipt.verifiedRevision ?? null, source.revision)],
     ['discarded', event ? `all writes since that ${event}` : describeDiscarded(receipt)],
@@ -89,7 +89,7 @@ function describeOtherNodes({ otherNodes }: RestoreReceipt, backedUpTo: number):
 /** The snapshot alone lacks the writes that etcd accepted until it stopped. */
 function undoRows({ freshSnapshot, copy }: RestoreReceipt): readonly Row[] {
   if (freshSnapshot === null || copy !== undefined) return [];
-  return [['to undo', e2dCommand('restore', endOfHistory(freshSnapshot))]];
+  return [['to reverse', e2dCommand('restore', endOfHistory(freshSnapshot))]];
 }
 
 /**

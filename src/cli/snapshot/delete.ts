@@ -32,7 +32,7 @@ export async function run(invocation: Invocation): Promise<number> {
       terminal.err(`Will be permanently removed from ${place}:\n${lines.join('')}`);
       const command = commandLineWith('--yes', invocation);
       await confirm({
-        sentence: 'This cannot be undone.',
+        sentence: 'This is permanent.',
         word: 'delete',
         command,
         terminal,

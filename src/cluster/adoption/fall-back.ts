@@ -86,13 +86,13 @@ export async function fallBack(
     await waitForAnswers(plan, answers);
   } catch (cause) {
     return unfinishedError(
-      `The adoption failed: ${problem}. e2d could not undo it: ${textWithRemedy(cause)}`,
+      `The adoption failed: ${problem}. e2d could not reverse it: ${textWithRemedy(cause)}`,
       `Check etcd now. ${log}.`,
       cause,
     );
   }
   return rolledBackError(
-    `The adoption failed and was undone: ${problem}.`,
+    `The adoption failed and was reversed: ${problem}.`,
     `etcd runs and answers as before. Fix the cause, and run this command again. ${log}.`,
   );
 }

@@ -59,7 +59,7 @@ async function findPreRestoreData(dataDir: string): Promise<string | null> {
 }
 
 function cannotUndoError(problem: string): E2dError {
-  return new E2dError(`Cannot undo the restore on this node: ${problem}.`, {
+  return new E2dError(`Cannot reverse the restore on this node: ${problem}.`, {
     code: 'E2D_RESTORE_FAILED',
     remedy: words`To continue with the remaining data, ${runOn('the node with the latest data', 'recover')}.`,
   });

@@ -12,7 +12,7 @@ import type { RestoreHost } from './host.ts';
  */
 export async function takeDataBack(host: RestoreHost & DiskHost): Promise<Identity> {
   const identity = await host.readIdentity();
-  if (identity === null) throw new Error('cannot undo a restore on a node without an identity');
+  if (identity === null) throw new Error('cannot reverse a restore on a node without an identity');
   if (identity.plan?.plan.snapshot?.replaces === undefined) {
     await moveRestoredDataAside(host);
     return identity;
@@ -33,7 +33,7 @@ async function moveRestoredDataAside(host: RestoreHost & DiskHost): Promise<void
   if (data.kind === 'none') return;
   if (data.kind !== 'readable' || (data.logEnd?.term ?? Number.POSITIVE_INFINITY) > restoredTerm) {
     throw new E2dError(
-      'Cannot undo the restore on this node: the restored cluster may have accepted writes.',
+      'Cannot reverse the restore on this node: the restored cluster may have accepted writes.',
       {
         code: 'E2D_RESTORE_FAILED',
         remedy: words`If no other data is left, ${{ action: 'stop', withEtcd: true }}, move "member" out of the data directory, and ${{ action: 'start-again' }}. The nodes then restore the snapshot again.`,

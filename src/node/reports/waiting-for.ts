@@ -124,11 +124,11 @@ function failedUndoWait(snapshot: NodeSnapshot): WaitReport | null {
   const cause = isBlocked && fault !== null ? `: ${fault.message}` : '. The log has the cause';
   return {
     rule: 'S15',
-    sentence: `the rebuild was refused because the cluster had quorum again, and undoing it failed${cause}`,
+    sentence: `the rebuild was refused because the cluster had quorum again, and reversing it failed${cause}`,
     ...advise(
       takeAction(
         'fix-cause',
-        words`Fix the cause, and ${{ action: 'restart' }}. It then undoes the rebuild.`,
+        words`Fix the cause, and ${{ action: 'restart' }}. It then reverses the rebuild.`,
       ),
       takeAction(
         'move-data-aside',

@@ -761,7 +761,7 @@ describe.skipIf(partitionBlocker() !== null)(
         `echo '10.0.0.5 cke-etcd' >> /etc/hosts; touch none.yaml
        e2d etcd local-backup --config none.yaml --client-addr cke-etcd:2379 --dir jobs --max-backups 1 \\
          $(sed -n 's/^\\([a-z-]*-\\(cert\\|key\\)\\): /--\\1=/p' /etc/e2d.yaml)`,
-        printed('docs/migration/cke.md: Undo'),
+        printed('docs/migration/cke.md: Reverse the migration'),
         'until etcdctl endpoint health --cluster; do sleep 0.2; done',
         'etcdctl get kept',
       ]);

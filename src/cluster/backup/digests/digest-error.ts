@@ -21,7 +21,7 @@ export class DigestError extends E2dError {
   constructor(finding: Finding, point = lastGoodPointOf(finding), isUndone = false) {
     const name = nameOfPlan(finding.plan);
     const offer = isUndone
-      ? `The nearest point is of a history that a revert undid. To accept the loss of all writes since that revert, use ${point} instead. `
+      ? `The nearest point is of a history that a revert discarded. To accept the loss of all writes since that revert, use ${point} instead. `
       : `To accept the loss of all later writes, use ${point} instead. `;
     const instead =
       point === null ? 'To find an earlier point, run "e2d snapshot list --ranges". ' : offer;

@@ -62,7 +62,9 @@ describe.skipIf(bootBlocker() !== null)('the migration guides', () => {
       `until ${etcdctl} member list | grep http://127.0.0.5:2380; do sleep 0.2; done`,
     );
     expect(await machine.run(`${etcdctl} get --print-value-only a`)).toBe('1');
-    const undoOutput = await machine.run(printed('docs/migration/plain-etcd.md: Undo'));
+    const undoOutput = await machine.run(
+      printed('docs/migration/plain-etcd.md: Reverse the migration'),
+    );
     expect(undoOutput).toContain('ActiveState=activating');
     expect(await machine.run(`${etcdctl} get --keys-only --prefix /`)).toBe('');
     await stopEtcd();
@@ -87,7 +89,7 @@ describe.skipIf(bootBlocker() !== null)('the migration guides', () => {
     await machine.run(block.replace('--yes', '--yes --etcd-bin-dir /opt/first'));
     expect(await machine.run(`${etcdctl} get --print-value-only a`)).toBe('2');
     expect(await machine.run('e2d status')).toMatch(/This node: 5f3a91c2 .*etcd 3\.4\.23/);
-    await machine.run(printed('docs/migration/go-e2d.md: Undo'));
+    await machine.run(printed('docs/migration/go-e2d.md: Reverse the migration'));
     expect(await machine.run(`${etcdctl} get --print-value-only a`)).toBe('2');
     await stopEtcd();
   });
@@ -132,7 +134,7 @@ describe.skipIf(bootBlocker() !== null)('the migration guides', () => {
     await machine.run(`cd /etc/kubernetes/pki; systemctl start apiserver-etcd-client
       ! cmp apiserver-etcd-client.crt etcd/server.crt
       openssl verify -CAfile etcd/ca.crt apiserver-etcd-client.crt`);
-    await machine.run(printed('docs/migration/kubeadm.md: Undo'));
+    await machine.run(printed('docs/migration/kubeadm.md: Reverse the migration'));
     await machine.run(`until ${etcdctl} get --print-value-only a | grep 3; do sleep 0.2; done`);
   });
 });

@@ -104,7 +104,7 @@ describe.skipIf(blocker !== null)(`etcd below systemd (${blocker ?? 'real'})`, (
     const output = await machine.fails(
       'e2d adopt --yes --cluster-name n1 --data-dir /var/lib/etcd/n1 --etcd-bin-dir /opt/odd',
     );
-    expect(output).toContain(`was undone: under e2d, etcd ${problem}`);
+    expect(output).toContain(`was reversed: under e2d, etcd ${problem}`);
     await machine.run(`systemctl is-enabled etcd-n1; systemctl is-active etcd-n1
       test ! -e /etc/e2d/n1.yaml; test ! -e /var/lib/etcd/n1/e2d
       curl -fs -d '{"key":"YQ=="}' http://${hosts.n1}:2379/v3/kv/put`);

@@ -182,7 +182,7 @@ test('"e2d restore" rolls back and undoes the rollback, and a lost disk is then 
   expect(receipt?.otherNodes).toHaveLength(2);
   expect(receipt?.loggedRevision).toBeGreaterThan(receipt?.source.revision ?? 0);
 
-  const [, undoTarget = ''] = /to undo +e2d restore.* (\S+@latest)/.exec(restored.stdout) ?? [];
+  const [, undoTarget = ''] = /to reverse +e2d restore.* (\S+@latest)/.exec(restored.stdout) ?? [];
   const undone = await restore(undoTarget, lineage);
   expect(undone.code, undone.stderr).toBe(0);
   const nextLineage = await waitForNewLineage(cluster, lineage);

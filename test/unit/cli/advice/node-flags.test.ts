@@ -178,6 +178,6 @@ test('a suggested command gets the remote endpoint if it supports one', () => {
 
 test('the command that undoes a rollback targets the same node', () => {
   expect(
-    withFlags('kept         all\nto undo      e2d restore s@latest', ['config', 'n2']),
-  ).toContain('to undo      e2d restore --config n2 s@latest');
+    withFlags('kept         all\nto reverse   e2d restore s@latest', ['config', 'n2']),
+  ).toContain('to reverse   e2d restore --config n2 s@latest');
 });

@@ -353,7 +353,7 @@ test('the receipt shows what was kept, what was discarded and where that is', ()
   expect(text).toContain('discarded    revisions 801 to 900 (100 in total)\n');
   expect(text).toContain('saved in snapshot s-9\n');
   expect(text).toContain('any writes after that snapshot may be only in the data that was moved');
-  expect(text).toContain('to undo      e2d restore s-9@latest\n');
+  expect(text).toContain('to reverse   e2d restore s-9@latest\n');
   const stored = (backedUpTo: number) =>
     renderReceipt({ ...receipt, lastRevision: 900, loggedRevision: 900, backedUpTo }, 'x');
   expect(stored(900)).toContain('every write that reached m1, and ends at revision 900\n');

@@ -203,7 +203,7 @@ test('S35: the receipt for an undone history gives up all writes since the rever
   const { receipt, path } = (await manager.read('l1')) ?? expect.unreachable();
   const text = renderReceipt(receipt, path);
   expect(receipt.leftBehind).toBeNull();
-  expect(text).toMatch(/kept .*revision 800.*of the history that a revert undid/);
+  expect(text).toMatch(/kept .*revision 800.*of the history that a revert discarded/);
   expect(text).toMatch(/discarded +all writes since that revert/);
 });
 

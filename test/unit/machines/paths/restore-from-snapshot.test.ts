@@ -1008,7 +1008,7 @@ describe('a cluster that is rebuilt from one node', () => {
     pin(staged(run)).done('stopEtcd', null, 'stopReplacedEtcd');
     run.fails('installSnapshot', 'E2D_DATA_AT_STAKE');
     expect(run.running).not.toContain('takeDataBack');
-    expect(waitingFor(run.snapshot)?.sentence).toContain('undoing it failed');
+    expect(waitingFor(run.snapshot)?.sentence).toContain('reversing it failed');
     expect(run.elapse('restoreRetry').state).toBe('active.takingBack.moving');
   });
 
@@ -1035,7 +1035,7 @@ describe('a cluster that is rebuilt from one node', () => {
       const run = refusedLaunch().fails('takeDataBack').fails('launchEtcd', 'E2D_DATA_AT_STAKE');
       expect(run.snapshot.hasTag('waitsForOperator')).toBe(true);
       expect(waitingFor(run.snapshot)).toMatchObject({
-        sentence: expect.stringContaining('undoing it failed: takeDataBack failed'),
+        sentence: expect.stringContaining('reversing it failed: takeDataBack failed'),
         remedies: [{ action: 'fix-cause' }, { action: 'move-data-aside' }],
       });
       const restarted = (data: Parameters<typeof prepared>[0]) =>
