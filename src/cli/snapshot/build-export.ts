@@ -123,9 +123,9 @@ async function build(plan: RestorePlan, context: BuildContext): Promise<BuiltFil
   printWarnings(exportWarnings({ entry, stored, built }), invocation);
   const { sha256, hasTrailer, verifiedRevision, keys = await countKeys(file, signal) } = fetched;
   // A snapshot that is exported as it is keeps its bytes, even without etcd's SHA-256.
-  if (!isRebuilt && nameOfPlan(plan) === entry.id)
+  if (!isRebuilt && (hasTrailer || nameOfPlan(plan) === entry.id))
     return { sizeBytes: (await stat(file)).size, sha256, hasTrailer, verifiedRevision, keys };
-  const sealed = await seal(file, !isRebuilt && hasTrailer, signal);
+  const sealed = await seal(file, signal);
   return { ...sealed, ...bump, hasTrailer: true, verifiedRevision, keys };
 }
 
@@ -179,19 +179,16 @@ async function etcdFor(entry: SnapshotEntry, context: BuildContext): Promise<Etc
 }
 
 /** Appends the SHA-256 that etcd's own snapshots end with. Some restore tools require it. */
-async function seal(path: string, hasTrailer: boolean, signal: AbortSignal) {
+async function seal(path: string, signal: AbortSignal) {
   const hash = createHash('sha256');
   for await (const chunk of readReusingBuffers(path)) {
     signal.throwIfAborted();
     hash.update(chunk);
   }
-  if (!hasTrailer) {
-    const trailer = hash.copy().digest();
-    await appendFile(path, trailer);
-    hash.update(trailer);
-  }
+  const trailer = hash.copy().digest();
+  await appendFile(path, trailer);
   const { size } = await stat(path);
-  return { sizeBytes: size, sha256: hash.digest('hex') };
+  return { sizeBytes: size, sha256: hash.update(trailer).digest('hex') };
 }
 
 /** The facts about a database file that decide whether a restored cluster accepts writes. */
