@@ -11,7 +11,7 @@ import { EtcdGateway } from '../test/support/etcd-gateway.ts';
 import { type HealthyView, healthyView } from '../test/support/healthy-view.ts';
 import { LoopbackBlock } from '../test/support/loopback.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
-import { secondsOf } from './compare.ts';
+import { median, secondsOf } from './compare.ts';
 import { findNodeWithRole } from './roles.ts';
 
 const run = promisify(execFile);
@@ -218,15 +218,21 @@ export async function saveByScript({ nodes }: PlainCluster, file: string): Promi
  * longest stop and start.
  */
 export async function restartByScript(cluster: PlainCluster, binDir?: string) {
-  let [stopSeconds, startSeconds] = [0, 0];
+  let stopSeconds = 0;
+  const starts: number[] = [];
   const leader = await findNodeWithRole(cluster.nodes, 'leader');
   for (const node of [...cluster.nodes.filter((one) => one !== leader), leader]) {
     if (node === leader) await transferLeadershipByScript(cluster);
     stopSeconds = Math.max(stopSeconds, await secondsOf(() => node.stop()));
     node.start({ state: 'existing', initialCluster: cluster.initialCluster }, [], binDir);
-    startSeconds = Math.max(startSeconds, await secondsOf(() => cluster.isHealthy()));
+    starts.push(await secondsOf(() => cluster.isHealthy()));
   }
-  return { stopSeconds, startSeconds };
+  return { stopSeconds, ...startFigures(starts) };
+}
+
+/** With e2d, the longest start shares the cores with the read of a new backup writer. */
+export function startFigures(seconds: readonly number[]) {
+  return { startSeconds: Math.max(...seconds), medianStartSeconds: median(seconds) };
 }
 
 async function joinByScript(

@@ -5,7 +5,7 @@ import { jsonOrNull } from '../../src/base/errors/json-or-null.ts';
 import { TestCluster } from '../../test/support/cluster.ts';
 import type { TestNode } from '../../test/support/test-node.ts';
 import { waitUntil } from '../../test/support/wait-until.ts';
-import { withinMs } from '../plain-cluster.ts';
+import { startFigures, withinMs } from '../plain-cluster.ts';
 import { awaitBackup } from './backup-watch.ts';
 import type { Side } from './side.ts';
 import { startStore } from './surroundings.ts';
@@ -40,12 +40,12 @@ export async function managedEtcd(seed: string): Promise<Side> {
     async restart() {
       const lengths = nodes.map(({ log }) => log.length);
       await command('restart', '--all', '--wait', ...clientFlags(side.client));
-      const longestIn = (state: RegExp) =>
-        largest(nodes.map(({ log }, at) => secondsIn(state, log.slice(lengths[at]))));
+      const staysIn = (state: RegExp) =>
+        nodes.map(({ log }, at) => secondsIn(state, log.slice(lengths[at])));
       return {
-        stopSeconds: longestIn(/etcd\.restarting\.ending/),
-        launchSeconds: longestIn(/etcd\.launching/),
-        startSeconds: longestIn(/etcd\.up\.starting/),
+        stopSeconds: largest(staysIn(/etcd\.restarting\.ending/)),
+        launchSeconds: largest(staysIn(/etcd\.launching/)),
+        ...startFigures(staysIn(/etcd\.up\.starting/)),
       };
     },
     async loseDisks(lost: readonly TestNode[]) {

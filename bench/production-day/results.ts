@@ -23,6 +23,7 @@ export const figureTitles = {
   stopSeconds: 'Longest stop of a member, s',
   launchSeconds: "Longest preparation of a member's start, s",
   startSeconds: 'Longest start of a member, until it serves, s',
+  medianStartSeconds: 'Median start of a member, s',
   longestMs: 'Longest write, ms',
   longestKeptMs: 'Longest write that etcd did not drop, ms',
   droppedWrites: 'Writes that etcd dropped at a change of leader',
