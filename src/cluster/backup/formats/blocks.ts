@@ -75,7 +75,7 @@ async function* blocksOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Bloc
  */
 export function takeOutput(output: Buffer): Buffer {
   const { buffer, byteOffset, length } = output;
-  // A small buffer may be part of a shared pool.
-  if (!(buffer instanceof ArrayBuffer) || buffer.byteLength <= Buffer.poolSize) return output;
+  // A small buffer may be part of a shared pool, which Node.js 26 pads beyond `poolSize`.
+  if (!(buffer instanceof ArrayBuffer) || buffer.byteLength < 2 * Buffer.poolSize) return output;
   return Buffer.from(structuredClone(buffer, { transfer: [buffer] }), byteOffset, length);
 }
