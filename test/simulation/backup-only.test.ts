@@ -307,3 +307,8 @@ test('S38: two first snapshots of members that differ show no revert', async () 
   const { violations } = await runBackupScenario(drawBackupScenario(43_000_066));
   expect(violations).toEqual([]);
 });
+
+test('a second writer does not take the writes since its first snapshot for a revert', async () => {
+  const { violations } = await runBackupScenario(drawBackupScenario(44_000_167));
+  expect(violations).toEqual([]);
+});

@@ -44,6 +44,8 @@ interface Context extends ComparisonDeps {
   readonly backup: BackupReader;
   /** Downloads the new snapshot at the first call. Null if it is unreadable. */
   readonly currentKeys: () => Promise<CurrentKeys | null>;
+  /** Later changes are not compared. */
+  readonly upTo: number;
 }
 
 const maxReplacedClusters = 16;
@@ -64,7 +66,7 @@ export async function compareWithEarlier(
   const backup = await BackupReader.open(store, { signal });
   let current: Promise<CurrentKeys | null> | undefined;
   const currentKeys = () => (current ??= readCurrent(first.entry, deps).catch(deps.onUnreadable));
-  const context = { ...deps, backup, currentKeys };
+  const context = { ...deps, backup, currentKeys, upTo: Infinity };
   const [last, ...alongside] = await earlierLineages(first.entry.record, backup, { store, signal });
   if (last === undefined) return { succession: {}, isOtherCluster: false };
   const comparison = await compareWith(last, first, context);
@@ -86,19 +88,22 @@ export async function compareWithEarlier(
 
 async function compareWith(
   earlier: ExternalLineage,
-  { entry, keys, mayBeDamaged }: FirstSnapshot,
+  { entry, keys, mayBeDamaged, before }: FirstSnapshot,
   context: Context,
 ): Promise<Comparison> {
   const { snapshots: store, backup, signal } = context;
   const { record } = entry;
-  const { end } = await readLineage(store, earlier.name, signal);
-  const last = await endOf(earlier, { end, first: entry }, backup);
+  const now = await readLineage(store, earlier.name, signal);
+  const last = await endOf(earlier, { end: now.end, first: entry }, backup);
+  const { newest, end } =
+    before?.newest.record.lineage === earlier.name ? before : { ...earlier, end: now.end };
+  const lastRevision = end?.point.revision ?? last.revision;
   const open = lostBefore(backup.listing.entries, earlier.name);
   const withLost = (lost: readonly LostCluster[]): Succession => ({
     ...replacedBy(entry, earlier, last),
     ...(lost.length > 0 && { dataLoss: { keys: keys?.keyCount ?? null, lost } }),
   });
-  const hasOtherPosition = showsRestore(earlier.newest, record, { lastRevision: last.revision });
+  const hasOtherPosition = showsRestore(newest, record, { lastRevision });
   // Every history continues that of an empty cluster, so a known loss needs the keys.
   if (open.length === 0 && !hasOtherPosition && keys && end && continues(keys, end))
     return {
@@ -110,7 +115,9 @@ async function compareWith(
   const current = await context.currentKeys();
   const compared: EarlierBackup[] = [];
   for (const cluster of open) compared.push(await compareKeys(cluster, current, context));
-  const ofLast = await compareKeys(last, current, context);
+  // The snapshot cannot have what a second writer has stored since it began.
+  const upTo = lastRevision < last.revision ? Math.max(lastRevision, record.revision) : Infinity;
+  const ofLast = await compareKeys(last, current, { ...context, upTo });
   const evidence = {
     last: ofLast,
     lost: compared,
@@ -196,9 +203,9 @@ async function readStored({ snapshotId }: LostCluster, current: CurrentKeys, con
     ofSnapshot = Math.max(ofSnapshot, at);
   });
   for await (const change of context.backup.changes(ranges, { inParts: true }))
-    if (change.revision > ofSnapshot)
+    if (change.revision > ofSnapshot && change.revision <= context.upTo)
       for (const event of change.events) stored.add(change.revision, event);
-  return { stored, end: Math.max(ofSnapshot, revision ?? 0) };
+  return { stored, end: Math.max(ofSnapshot, Math.min(revision ?? 0, context.upTo)) };
 }
 
 /** The change log may end in unverified changes, which may be those of the new cluster. */

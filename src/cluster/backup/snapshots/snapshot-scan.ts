@@ -28,6 +28,8 @@ export interface FirstSnapshot {
   readonly keys: KeyDigests | null;
   /** S38: it contradicts the backup, and is not simply a revert. */
   readonly mayBeDamaged: boolean;
+  /** The cluster's backup before the snapshot began. Another writer may have extended it since. */
+  readonly before?: { readonly newest: E2dEntry; readonly end: StoredEnd } | undefined;
 }
 
 export interface SuccessionVerdict {

@@ -77,6 +77,8 @@ export async function takeAndUploadSnapshot(
   const { storedEnd, ...changes } = await lastStoredChanges(snapshots, compared);
   const earlierRevision = before === lineage ? 0 : await revisionBefore(snapshots, compared);
   const past = { ...storedLineageState(seen, lineage), ...changes };
+  const compareWithEarlier =
+    past.newest === null ? await comparisonFrom(snapshots, compared, storedEnd) : undefined;
   const cluster = await checkedClusterRecord(request);
   const parent = cluster.parent ?? null;
   const { objects } = snapshots.catalogue.store;
@@ -120,7 +122,7 @@ export async function takeAndUploadSnapshot(
       member: request.arbiter && { endpoint, arbiter: request.arbiter },
     },
     storedEnd,
-    compareWithEarlier: past.newest === null ? request.compareWithEarlier : undefined,
+    compareWithEarlier,
     run: request.run?.id,
     onStarted: ({ id: snapshotId, revision, takenAtMs }) =>
       request.onStarted?.({
@@ -206,6 +208,23 @@ async function lastStoredChanges(
   const upTo = lastRevisionIn([...changeLogs.values()].flat());
   const differ = latest.some(({ id }) => id === abandonedId);
   return { storedEnd, changes: { upTo, differ } };
+}
+
+/** Notes where the cluster's backup ends now, because a second writer stores more meanwhile. */
+async function comparisonFrom(
+  snapshots: OpenSnapshots,
+  request: TakeRequest,
+  storedEnd: StoredEnd | null,
+): Promise<TakeRequest['compareWithEarlier']> {
+  const { compareWithEarlier, seen, lineage, external } = request;
+  const last = externalLineages(seen.entries).find(({ name, clusterId }) =>
+    storedEnd ? name === lineage : clusterId === external?.clusterId,
+  );
+  if (compareWithEarlier === undefined || last === undefined) return compareWithEarlier;
+  const end =
+    storedEnd ?? (await lastStoredChanges(snapshots, { ...request, lineage: last.name })).storedEnd;
+  const before = end ? { newest: last.newest, end } : undefined;
+  return (first, signal) => compareWithEarlier({ ...first, before }, signal);
 }
 
 /** Returns the last stored revision of the lineage that precedes this one in its cluster, or 0. */
