@@ -312,3 +312,8 @@ test('a second writer does not take the writes since its first snapshot for a re
   const { violations } = await runBackupScenario(drawBackupScenario(44_000_167));
   expect(violations).toEqual([]);
 });
+
+test('S38: the changes that an outage has held back contradict a damaged snapshot', async () => {
+  const { violations } = await runBackupScenario(drawBackupScenario(44_000_290));
+  expect(violations).toEqual([]);
+});

@@ -323,8 +323,13 @@ export class ChangeFollower {
     const { clock, delayMs, spool } = this.#deps;
     await pause(delayMs, clock, signal);
     await spool.emptied(this.#log.start.snapshotId, { signal });
-    await this.#serialize(async () => {
-      if (this.#open !== open) return;
+    await this.closeSegment(signal, open);
+  }
+
+  /** Closes the open segment as soon as its last revision is complete. */
+  closeSegment(signal: AbortSignal, open = this.#open): Promise<void> {
+    return this.#serialize(async () => {
+      if (open === null || this.#open !== open) return;
       this.#isCloseDue = true;
       if (!this.#isPartial) await this.#close(signal);
     });

@@ -130,6 +130,10 @@ export class ChangeLog {
     }
   }
 
+  async closeSegment(signal: AbortSignal): Promise<void> {
+    await this.#session?.follower.closeSegment(signal);
+  }
+
   /** S24: ends this change log, because no revision after this one can be restored. */
   endAtGap(revision: number): void {
     this.#gapAfter = revision;

@@ -194,6 +194,13 @@ export class ContinuousBackup {
     return uploading;
   }
 
+  /** Uploads what an outage has held back, including the segment that stayed open meanwhile. */
+  async storeBacklog(signal: AbortSignal): Promise<void> {
+    await this.store(signal);
+    await this.#log?.closeSegment(signal);
+    await this.store(signal);
+  }
+
   /**
    * Stores everything that the local etcd has now, with or without quorum. With `owner`, it may be
    * any change log of that lineage, and the result is null if only a new snapshot would help.

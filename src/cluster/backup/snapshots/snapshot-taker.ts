@@ -139,6 +139,11 @@ export class SnapshotTaker {
     if (continued)
       return { kind: 'continued', ...this.#summaryOf(continued.record), atMs: continued.atMs };
     await request.beforeSaving?.(signal);
+    if (changes.hasQueuedChanges) {
+      // S38: only stored changes can contradict the snapshot. It is taken even if they stay queued.
+      const limit = deadline(flushTimeoutMs, signal, clock);
+      await untilAborted(changes.storeBacklog(limit), limit).catch(() => signal.throwIfAborted());
+    }
     const run = reader.runOf(request.endpoint);
     const { abandonedId } = changes;
     const taking = { ...request, seen: listing, abandonedId, clock, run, onProblem, signal };
