@@ -37,7 +37,9 @@ export class CrashLoopChecker implements BackupChecker {
     }
     const taken = entries.filter((entry) => takenAtMs(entry) > sinceMs);
     const resumes = kind === 'crash-loop' && delayMs !== null;
-    if (resumes && taken.length > forMs / snapshotEveryMs + spareSnapshots) {
+    // S40: until a loss is resolved, each start needs a snapshot to see whether etcd was restored.
+    const resumable = taken.filter(({ record }) => !record.dataLoss);
+    if (resumes && resumable.length > forMs / snapshotEveryMs + spareSnapshots) {
       this.#report('liveness', 'a crash loop has stored more snapshots than were due');
     }
     // Otherwise each start takes a snapshot, and only a count limits their number.
