@@ -195,7 +195,7 @@ export const disputeGuards: readonly Guard[] = [
     file: 'machines/backup/disputes.ts',
     find: ' && !isRevertRuledOut',
     without: '',
-    caughtBy: { file, test: 'without other members' },
+    caughtBy: { file: table, test: 'S38: the voters' },
   },
   {
     id: 'S38-same-changes',
