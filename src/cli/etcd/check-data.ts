@@ -1,7 +1,7 @@
 import { idsOf, isIntact } from '../../../machines/backup/disputes.ts';
 import { snapshotsOf } from '../../../machines/backup/graph/graph.ts';
 import { type Dispute, openDispute } from '../../../machines/backup/graph/open-dispute.ts';
-import type { Member } from '../../../machines/facts.ts';
+import type { Member, MemberId } from '../../../machines/facts.ts';
 import { isUndecided } from '../../../machines/membership/compare-data-hashes.ts';
 import { memberName, votersOf } from '../../../machines/quorum.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
@@ -22,6 +22,8 @@ import type { Examined } from './examine-members.ts';
 export interface Difference {
   readonly report: CheckReport;
   readonly queried: readonly QueriedMember[];
+  /** The members that have a lower revision than another at the same applied index. */
+  readonly lowerIds: readonly MemberId[];
   /** Null if the verdict rests on the members' hashes. */
   readonly backup: { readonly examined: Examined; readonly snapshots: OpenSnapshots } | null;
 }
@@ -57,17 +59,17 @@ export async function planRepair(difference: Difference, call: ClusterCall): Pro
   return { keys, choices: choicesOf(difference, situation, { dispute, keys }) };
 }
 
-function sidesOf(voters: readonly Member[], { queried, backup }: Difference) {
-  const groups = new Map<string | number, Member[]>();
+function sidesOf(voters: readonly Member[], { queried, lowerIds, backup }: Difference) {
+  const groups = new Map<string, Member[]>();
   const malformed: Member[] = [];
   for (const member of voters.toSorted((a, b) => a.name.localeCompare(b.name))) {
     const view = queried.find(({ reached }) => reached?.status.memberId === member.id)?.view;
     const measured = backup?.examined.measurements.find(({ memberId }) => memberId === member.id);
     // A member that is behind the backup has no digest, so it is a side of its own.
-    const isLower = backup?.examined.lowerIds.includes(member.id);
-    const mark = backup ? measured && `${measured.digest ?? member.id} ${isLower}` : view?.hash;
+    const data = backup ? measured && (measured.digest ?? member.id) : view?.hash;
+    const mark = `${data} ${lowerIds.includes(member.id)}`;
     if (measured?.finding === 'malformed') malformed.push(member);
-    else if (mark !== undefined && mark !== null)
+    else if (data !== undefined && data !== null)
       groups.set(mark, [...(groups.get(mark) ?? []), member]);
   }
   return { sides: [...groups.values()], malformed };

@@ -48,6 +48,8 @@ type DataReport = DataVerdict & {
   readonly isBackupDisputed?: true;
   /** The voters that could not be compared with the backup. */
   readonly uncompared?: readonly string[];
+  /** The members that have skipped writes, if the hashes do not show that. */
+  readonly lowerNames?: readonly string[];
 };
 
 interface VersionReport {
@@ -62,6 +64,8 @@ interface VersionReport {
 interface CheckInputs {
   readonly alarms: readonly Alarm[];
   readonly comparison: DataComparison;
+  /** The members that have a lower revision than another at the same applied index. */
+  readonly lowerNames: readonly string[];
   /** S38: it replaces the hashes of the comparison. */
   readonly examined?:
     | Pick<Examination, 'judgement' | 'measurements' | 'seat' | 'dispute'>
@@ -83,9 +87,7 @@ export function checkReport(inputs: CheckInputs): CheckReport {
     const mendedBy = findings.length === 0 ? null : nearestSafeVersion(version, newestOf);
     return { version, findings, mendedBy, avoidable: avoidableBugsOf(version) };
   });
-  const verdict = examined
-    ? verdictOf(examined)
-    : withStatus(compareDataHashes(comparison.members), status);
+  const verdict = examined ? verdictOf(examined) : withStatus(verdictOfHashes(inputs), status);
   const isSound =
     members.every(({ version }) => version !== null) &&
     versions.every(({ findings }) => findings.length === 0) &&
@@ -126,6 +128,15 @@ function verdictOf(examined: NonNullable<CheckInputs['examined']>): DataReport {
     default:
       return { kind: 'disputed', ...known, ...(dispute && { isBackupDisputed: true }) };
   }
+}
+
+/** S38: hashes end at the lowest revision, so they miss the last writes that a member has skipped. */
+function verdictOfHashes({ comparison, lowerNames }: CheckInputs): DataReport {
+  const verdict = compareDataHashes(comparison.members);
+  const isOutvoted = (name: string) => verdict.kind === 'differing' && verdict.names.includes(name);
+  return lowerNames.every(isOutvoted)
+    ? verdict
+    : { kind: 'disputed', lowerNames: lowerNames.toSorted() };
 }
 
 /** S38: the majority alone does not show that a member is wrong, if there is a backup. */
@@ -250,6 +261,8 @@ function describeData({ data, members }: CheckReport): string {
   if (data.isByBackup) return describeBackupVerdict(data, at);
   if (data.isBackupDisputed)
     return 'The backup is disputed (rule S38). For the steps that end this, run the check where it can read the backup store.';
+  if (data.lowerNames)
+    return `The revision of ${joinWithAnd(data.lowerNames)} is lower than another member's at the same Raft index, so writes may have been skipped (rule S38).`;
   switch (data.kind) {
     case 'same':
       return members.length === 1

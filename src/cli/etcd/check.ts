@@ -1,10 +1,13 @@
-import { agreeOnLaterWrites } from '../../../machines/backup/disputes.ts';
+import { agreeOnLaterWrites, idsOf } from '../../../machines/backup/disputes.ts';
+import type { MemberId } from '../../../machines/facts.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
+import type { Alarm } from '../../adapters/etcd/client/endpoint.ts';
 import { systemClock } from '../../base/clock/clock.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { findLowerMembers } from '../../cluster/backup/disputes/measure.ts';
 import type { OpenSnapshots } from '../../cluster/backup/open-snapshots.ts';
 import { compareData } from '../../cluster/membership/compare-data.ts';
-import { type QueriedMember, queryViews } from '../../cluster/membership/compare-members.ts';
+import { queryViews } from '../../cluster/membership/compare-members.ts';
 import { newestOf } from '../../cluster/rolling-restart/plan-version.ts';
 import { withLocalBackup } from '../backup/local-backup.ts';
 import { type ClusterCall, inCluster } from '../cluster/cluster-session.ts';
@@ -66,7 +69,11 @@ async function check(call: ClusterCall, status: StatusReport | null, found: Diff
   const { etcd, bounds, known, invocation } = call;
   const { terminal } = invocation;
   const views = await queryViews(known.endpoints, [etcd.url]);
-  const backup = found && isConclusive(found.examined, views.queried) ? found : null;
+  const { alarms } = await etcd.status(bounds);
+  const members = views.queried.flatMap(({ view: { name }, reached }) =>
+    reached ? { name, memberId: reached.status.memberId, endpoint: reached.endpoint } : [],
+  );
+  const backup = found && isConclusive(found.examined, idsOf(members), alarms) ? found : null;
   const onHashing = (notice: string) => terminal.err(`${notice}\n`);
   const comparison = backup
     ? {
@@ -74,14 +81,19 @@ async function check(call: ClusterCall, status: StatusReport | null, found: Diff
         members: views.queried.map(({ view }) => view),
       }
     : await compareData(etcd.url, { endpoints: known.endpoints, onHashing, signal: bounds.signal });
-  const { alarms } = await etcd.status(bounds);
-  const report = checkReport({ alarms, comparison, examined: backup?.examined, status, newestOf });
+  const examined = backup?.examined;
+  const lowerIds =
+    examined?.lowerIds ?? (await findLowerMembers(members, { ...bounds, clock: systemClock }));
+  const lowerNames = members
+    .filter((one) => lowerIds.includes(one.memberId))
+    .map((one) => one.name);
+  const report = checkReport({ alarms, comparison, lowerNames, examined, status, newestOf });
   const queried = views.queried.map((one) => ({
     ...one,
     view: comparison.members.find(({ name }) => name === one.view.name) ?? one.view,
   }));
   const differs = report.data.kind === 'differing' || report.data.kind === 'disputed';
-  const repair = differs ? await planRepair({ report, queried, backup }, call) : null;
+  const repair = differs ? await planRepair({ report, queried, lowerIds, backup }, call) : null;
   if (isOn('json', invocation)) {
     const more = repair && { ...repair, keys: repair.keys && keysAsJson(repair.keys) };
     terminal.out(`${JSON.stringify({ ...report, ...more }, null, 2)}\n`);
@@ -104,10 +116,13 @@ const credentialsNote =
   'Add your usual connection and login options to each command. If etcdctl reports "unhealthy ' +
   'cluster", wait 10 seconds, and repeat that command before you continue.';
 
-/** The members' hashes must decide if one could not be read, or differs in writes that the backup lacks. */
-function isConclusive(examined: Examined, queried: readonly QueriedMember[]): boolean {
-  const reachedIds = queried.flatMap(({ reached }) => reached?.status.memberId ?? []);
-  return examined.judgement.kind !== 'intact' || agreeOnLaterWrites(reachedIds, examined);
+/**
+ * The members' hashes must decide if one could not be read, or differs in writes that the backup
+ * lacks. So must they after etcd's alarm, which may be about an old revision that no digest covers.
+ */
+function isConclusive(examined: Examined, ids: readonly MemberId[], alarms: readonly Alarm[]) {
+  if (examined.judgement.kind !== 'intact') return true;
+  return agreeOnLaterWrites(ids, examined) && !alarms.some(({ kind }) => kind === 'corrupt');
 }
 
 /** A difference from the backup is at its last verified revision, but agreement can reach further. */

@@ -85,6 +85,12 @@ test('S38: a member that both the majority and the backup contradict is replaced
   const { stderr } = await crashed.run('etcd', 'check', ...empty);
   expect(stderr).toContain('the members are only compared with each other');
   expect(stderr).toContain('Each may pause its writes while it hashes');
+
+  // etcd's alarm may be about an old revision, which only the hashes cover.
+  const etcd = createEtcdEndpoint(`http://${crashed.endpoint}`, {});
+  onTestFinished(() => etcd.close());
+  await etcd.raise({ memberId: (await etcd.status()).memberId, kind: 'corrupt' });
+  expect((await crashed.run('etcd', 'check')).stderr).toContain('while it hashes');
 });
 
 test('S38: two members with the same damage do not replace the intact one', async () => {

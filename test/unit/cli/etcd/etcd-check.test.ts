@@ -12,7 +12,11 @@ const daysSince = (date: string) => (Date.parse('2030-01-01') - Date.parse(date)
 
 function runCheck(
   members: readonly (readonly [version: string | null, hash: number | null])[],
-  { kinds = [] as readonly string[], status = { snapshots: null } as object | null } = {},
+  {
+    kinds = [] as readonly string[],
+    status = { snapshots: null } as object | null,
+    lowerNames = [] as readonly string[],
+  } = {},
 ) {
   const views = members.map(
     ([version, hash], at): MemberView => ({
@@ -28,7 +32,7 @@ function runCheck(
   );
   const comparison = { revision: 812, members: views, differences: [] };
   const alarms = kinds.map((kind) => ({ memberId: '0', kind }));
-  const report = checkReport({ alarms, comparison, status, newestOf });
+  const report = checkReport({ alarms, comparison, lowerNames, status, newestOf });
   return { report, text: renderCheck(report, now) };
 }
 
@@ -137,4 +141,16 @@ test('S38: damage that status names fails the check, although the hashes agree',
   const members = [7, 7, 7].map((hash) => ['3.5.33', hash] as const);
   const { report } = runCheck(members, { status: saying({ damagedMembers: ['n2'] }) });
   expect(report).toMatchObject({ isSound: false, data: { kind: 'differing', names: ['n2'] } });
+});
+
+test.each([
+  [[7, 7, 7], ['n2'], { kind: 'disputed', lowerNames: ['n2'] }],
+  [[7, 8, 7], ['n2'], { kind: 'differing', names: ['n2'] }],
+  [[7, 8, 7], ['n1', 'n3'], { kind: 'disputed', lowerNames: ['n1', 'n3'] }],
+])('S38: the hashes %j do not vouch for %j, which lack writes', (hashes, lowerNames, data) => {
+  const members = hashes.map((hash) => ['3.5.33', hash] as const);
+  const { report, text } = runCheck(members, { lowerNames });
+  expect(report.data).toEqual({ ...data, revision: 812 });
+  expect(report.isSound).toBe(false);
+  expect(text.includes('writes may have been skipped')).toBe(data.kind === 'disputed');
 });
