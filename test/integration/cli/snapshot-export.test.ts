@@ -1,6 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
-import { mkdirSync, statSync } from 'node:fs';
+import { createHash, randomBytes } from 'node:crypto';
+import { mkdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { BackupProcess } from '../../support/backup-process.ts';
@@ -35,8 +35,14 @@ function etcdctl(args: readonly string[], input?: string) {
 const put = (key: string, value: string): number | undefined =>
   etcdctl(['put', key], value)?.header.revision;
 const randomValue = (bytes: number) => randomBytes(bytes / 2).toString('hex');
-const get = (...args: string[]) =>
-  callE2d('snapshot', 'get', ...args, '--output', file, ...storeFlags);
+async function get(...args: string[]) {
+  const result = await callE2d('snapshot', 'get', ...args, '--output', file, ...storeFlags);
+  if (result.exit !== 0) return result;
+  const bytes = readFileSync(file);
+  expect(result.out).toContain(createHash('sha256').update(bytes).digest('hex'));
+  expect(bytes.length % 512, 'the file ends with one SHA-256').toBe(32);
+  return result;
+}
 const startBackup = () =>
   new BackupProcess(['--etcd-endpoints', cluster.member(0).clientUrl, ...storeFlags], {
     E2D_SNAPSHOT_VERIFY_INTERVAL: 'off',
@@ -74,6 +80,7 @@ test('S5: exported files accept writes, and each rollback raises the revision', 
   const last = early + 6;
   for (let at = early + 1; at <= last; at += 1) expect(put('large', randomValue(100_000))).toBe(at);
   await backup.hasStored(last);
+  expect(await get('--to-revision', '1')).toMatchObject({ exit: 0 });
   expect(await get('--to-revision', String(last))).toMatchObject({ exit: 0, err: '' });
   expect(statSync(file).size, 'only the last value is left').toBeLessThan(200_000);
 

@@ -201,7 +201,7 @@ test('an export is built in one pass only if its last revision has a digest', as
   expect(await restore({ kind: 'revision', revision: 15 })).toBe(15);
   expect(file).toMatchObject({ first: 15, revision: 15, scans: 1 });
   expect(await restore()).toBe(15);
-  expect(file).toMatchObject({ first: 10, revision: 20 });
+  expect(file).toMatchObject({ first: 10, revision: 20, scans: 2 });
 });
 
 test('S35: a mismatch in an export names the last intact point too', async () => {
