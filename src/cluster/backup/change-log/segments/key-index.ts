@@ -37,6 +37,12 @@ export const keyIndexSchema = z.object({
 /** Lists the keys that each of several segments puts or deletes. */
 export type KeyIndex = Readonly<z.infer<typeof keyIndexSchema>>;
 
+/** An index whose entries are made while it is read, because they take more memory than keys. */
+export interface LazyKeyIndex extends Omit<KeyIndex, 'puts' | 'deletes'> {
+  readonly puts: Iterable<Entry>;
+  readonly deletes: Iterable<Entry>;
+}
+
 /** Narrows the changes that a reader needs of its keys. The others may still be yielded. */
 export interface LookupHints {
   readonly isDeletionsOnly?: boolean;
@@ -68,18 +74,37 @@ export function searchIndex(
 
 /** Returns the index of one segment. `keys` is null if they did not fit. */
 export function indexSegment(name: string, keys: SegmentKeys | null): KeyIndex {
+  const positions = [0];
   const entriesOf = (names: Iterable<string> = []): KeyIndex['puts'] =>
-    [...names].map((key) => [key, [0]]);
+    Array.from(names, (key) => [key, positions]);
   const [puts, deletes] = [entriesOf(keys?.put), entriesOf(keys?.delete)];
   return { version: 1, segments: [{ name, bytes: 0, isIndexed: keys !== null }], puts, deletes };
 }
 
 const kinds = ['puts', 'deletes'] as const;
 
+/** In a burst, most keys are in one segment. Its position then needs no array. */
+type PositionsByKey = Map<string, number | readonly number[]>;
+
+function listOf(positions: number | readonly number[] = []): readonly number[] {
+  return typeof positions === 'number' ? [positions] : positions;
+}
+
+function lazyEntriesOf(keys: PositionsByKey): Iterable<Entry> {
+  return {
+    *[Symbol.iterator]() {
+      for (const [key, positions] of keys) yield [key, listOf(positions)];
+    },
+  };
+}
+
 /** Combines indexes in bounded memory. */
 export class IndexBuilder {
   readonly #segments: KeyIndex['segments'] = [];
-  readonly #keys = { puts: new Map<string, number[]>(), deletes: new Map<string, number[]>() };
+  readonly #keys: Record<'puts' | 'deletes', PositionsByKey> = {
+    puts: new Map(),
+    deletes: new Map(),
+  };
   #sizeBytes = 0;
 
   /** If the keys of `index` do not fit, its segments are added as not indexed. */
@@ -94,15 +119,15 @@ export class IndexBuilder {
     this.#sizeBytes = sizeBytes;
     for (const kind of kinds) {
       for (const [key, positions] of index[kind]) {
-        const known = this.#keys[kind].get(key) ?? [];
-        this.#keys[kind].set(key, known.concat(positions.map((at) => at + offset)));
+        const all = listOf(this.#keys[kind].get(key)).concat(positions.map((at) => at + offset));
+        this.#keys[kind].set(key, all.length === 1 ? (all[0] ?? all) : all);
       }
     }
   }
 
-  get index(): KeyIndex {
-    const { puts, deletes } = this.#keys;
-    return { version: 1, segments: this.#segments, puts: [...puts], deletes: [...deletes] };
+  get index(): LazyKeyIndex {
+    const [puts, deletes] = [lazyEntriesOf(this.#keys.puts), lazyEntriesOf(this.#keys.deletes)];
+    return { version: 1, segments: this.#segments, puts, deletes };
   }
 
   #growthBytes(index: KeyIndex): number {

@@ -2,8 +2,8 @@
  * A merged object is the length of its index in four bytes, the index, and then exact copies of the
  * segments. The index is JSON, compressed and encrypted like a segment, so it hides key names.
  */
-import { promisify } from 'node:util';
-import { constants, gunzipSync, gzip } from 'node:zlib';
+import { pipeline } from 'node:stream/promises';
+import { constants, createGzip, gunzipSync } from 'node:zlib';
 import { corruptError } from '../../../../base/errors/format-errors.ts';
 import { jsonOrNull } from '../../../../base/errors/json-or-null.ts';
 import { ChunkReader } from '../../formats/chunk-reader.ts';
@@ -11,20 +11,21 @@ import { decryptWhole, encrypt } from '../../formats/encryption.ts';
 import { gzipStored, singleStoredBlock } from '../../formats/gzip.ts';
 import type { SnapshotKey } from '../../formats/snapshot-key.ts';
 import { chunksOf } from './fetch-segments.ts';
-import { type KeyIndex, keyIndexSchema } from './key-index.ts';
+import { type KeyIndex, keyIndexSchema, type LazyKeyIndex } from './key-index.ts';
 
 const lengthBytes = 4;
+const jsonPartLength = 32 * 1024;
 const maxChunkBytes = 4 * 1024 * 1024;
 /** The most bytes that an index or a copy may take in memory, packed or unpacked. */
 export const maxUnpackedBytes = 64 * 1024 * 1024;
 
 /** Returns the content of a merged object. `copies` must have the sizes that the index lists. */
 export async function encodeMerged(
-  index: KeyIndex,
+  index: LazyKeyIndex,
   copies: readonly Uint8Array[],
   key: SnapshotKey | null,
 ): Promise<readonly Uint8Array[]> {
-  let packed: Buffer = await promisify(gzip)(JSON.stringify(index), { level: 3 });
+  let packed: Buffer = await pipeline(jsonPartsOf(index), createGzip({ level: 3 }), concatenate);
   if (key !== null) {
     const encrypted = encrypt(chunksOf([packed]), { key, plainBytes: packed.length });
     packed = await concatenate(gzipStored(encrypted));
@@ -32,6 +33,24 @@ export async function encodeMerged(
   const length = Buffer.alloc(lengthBytes);
   length.writeUInt32BE(packed.length);
   return [length, packed, ...copies];
+}
+
+/** Yields JSON in parts, because the whole text and its copies would take twice the keys' memory. */
+function* jsonPartsOf(index: LazyKeyIndex): Generator<string> {
+  let text = `{"version":${index.version},"segments":${JSON.stringify(index.segments)}`;
+  for (const kind of ['puts', 'deletes'] as const) {
+    text += `,"${kind}":[`;
+    let separator = '';
+    for (const entry of index[kind]) {
+      text += separator + JSON.stringify(entry);
+      separator = ',';
+      if (text.length < jsonPartLength) continue;
+      yield text;
+      text = '';
+    }
+    text += ']';
+  }
+  yield `${text}}`;
 }
 
 /** Reads the index, and closes the stream before the copies. Throws if the index is damaged. */
