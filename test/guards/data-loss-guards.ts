@@ -13,7 +13,7 @@ export const dataLossGuards: readonly Guard[] = [
     guard: 'the first snapshot of a lineage is compared with the backup before it',
     prevents: 'An empty etcd becomes the newest backup, and status stays green.',
     file: 'src/cluster/backup/snapshots/take-and-upload-snapshot.ts',
-    find: 'past.newest === null ? request.compareWithEarlier : undefined',
+    find: 'await comparisonFrom(snapshots, compared, storedEnd)',
     without: 'undefined',
     caughtBy: inSimulation('an etcd that is wiped with a new ID'),
   },
