@@ -1,4 +1,5 @@
 import { type Evidence, judgeMembers, recordOf } from '../../../../machines/backup/disputes.ts';
+import { recordedClusterId } from '../../../../machines/backup/graph/external-lineages.ts';
 import {
   openDispute,
   snapshotsOfCluster,
@@ -49,6 +50,8 @@ export interface SnapshotJudgement extends Pick<SnapshotRecord, 'contradiction' 
   readonly hasRival?: boolean;
 }
 
+const followedDamage = { hasMajority: false, isRevert: false, isDisputed: false };
+
 /**
  * S38: judges a snapshot before it becomes visible, and throws `DamagedMemberError` to prevent that.
  * Returns what its record must say, which is nothing if it continues the backup or shows a revert.
@@ -84,8 +87,17 @@ export async function judgeSnapshot(
   if (snapshotId === undefined) return { ...doubt, hasRival: typeof second === 'object' };
   if (typeof second === 'object')
     return { contradiction: { ...second, isRevert: judged?.isRevert ?? false, snapshotId } };
+  if (!judged && !open && isForkedByDamage(snapshotCase))
+    return { ...doubt, contradiction: { ...followedDamage, snapshotId } };
   if (!judged || (judged.isRevert && !judged.isDisputed)) return doubt;
   return { ...doubt, contradiction: { ...judged, snapshotId } };
+}
+
+/** A member that differs may have supplied the other branch, which is then no sign of a revert. */
+function isForkedByDamage({ hasForked, history: [newest], member }: SnapshotCase): boolean {
+  if (!(hasForked && newest && member)) return false;
+  const clusterId = recordedClusterId(newest) ?? null;
+  return member.arbiter.verdicts.damagedAmong(clusterId, newest.members).length > 0;
 }
 
 /** Returns null if nothing shows that the snapshot contradicts the backup. */
