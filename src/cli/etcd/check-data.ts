@@ -115,7 +115,7 @@ async function listKeys(
 }
 
 function choicesOf(
-  { report: { data }, backup }: Difference,
+  { report: { data }, lowerIds, backup }: Difference,
   situation: Situation,
   { dispute, keys }: { readonly dispute: Dispute | undefined; readonly keys: KeyListing | null },
 ): readonly Choice[] {
@@ -135,7 +135,8 @@ function choicesOf(
   }
   if (isUndecided(data)) return backup || data.isBackupDisputed ? [] : choicesFor(situation, null);
   const isWrong = (one: Member) =>
-    data.kind === 'differing' && data.names.includes(memberName(one));
+    lowerIds.includes(one.id) ||
+    (data.kind === 'differing' && data.names.includes(memberName(one)));
   const kept = situation.sides.find((side) => !side.some(isWrong));
   return kept ? [{ condition: 'To repair it', steps: stepsToKeep(kept, situation) }] : [];
 }

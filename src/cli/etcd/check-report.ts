@@ -140,13 +140,14 @@ function verdictOfHashes({ comparison, lowerNames }: CheckInputs): DataReport {
 }
 
 /** S38: the majority alone does not show that a member is wrong, if there is a backup. */
-function withStatus(verdict: DataVerdict, status: CheckInputs['status']): DataReport {
+function withStatus(verdict: DataReport, status: CheckInputs['status']): DataReport {
   if (status?.snapshots === null) return verdict;
   const { isDisputed, isDamageProvisional, damagedMembers = [] } = status?.snapshots.health ?? {};
   if (isDisputed) {
     const kept = verdict.kind === 'differing' ? withBackupAnswer(verdict, 'disputed') : null;
     return { ...(kept ?? { kind: 'disputed' }), isBackupDisputed: true };
   }
+  if (verdict.lowerNames?.some((name) => !damagedMembers.includes(name))) return verdict;
   if (verdict.kind !== 'differing') {
     // etcd may hash a value in memory that is damaged in its file.
     const doubt = isDamageProvisional && ({ backup: 'unknown' } as const);

@@ -154,3 +154,10 @@ test.each([
   expect(report.isSound).toBe(false);
   expect(text.includes('writes may have been skipped')).toBe(data.kind === 'disputed');
 });
+
+test('S38: the damage that status names does not hide another member that lacks writes', () => {
+  const members = [7, 7, 8].map((hash) => ['3.5.33', hash] as const);
+  const status = saying({ damagedMembers: ['n3'] });
+  const { report } = runCheck(members, { status, lowerNames: ['n1'] });
+  expect(report.data).toMatchObject({ kind: 'disputed', lowerNames: ['n1'] });
+});
