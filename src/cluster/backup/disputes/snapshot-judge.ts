@@ -1,5 +1,4 @@
 import { type Evidence, judgeMembers, recordOf } from '../../../../machines/backup/disputes.ts';
-import { recordedClusterId } from '../../../../machines/backup/graph/external-lineages.ts';
 import {
   openDispute,
   snapshotsOfCluster,
@@ -29,6 +28,8 @@ export interface SnapshotCase extends SegmentSource {
   readonly isOptional?: boolean;
   /** The stored history has forked, so its end vouches for nothing. */
   readonly hasForked?: boolean;
+  /** A member was found to differ since this process last started a change log. */
+  readonly hasNewDamage?: boolean | undefined;
   /** The cluster was built from a restore, which has checked its keys. */
   readonly isRestored?: boolean;
   /** The last revision of the lineage before that of `history`, if the snapshot starts another. */
@@ -87,17 +88,11 @@ export async function judgeSnapshot(
   if (snapshotId === undefined) return { ...doubt, hasRival: typeof second === 'object' };
   if (typeof second === 'object')
     return { contradiction: { ...second, isRevert: judged?.isRevert ?? false, snapshotId } };
-  if (!judged && !open && isForkedByDamage(snapshotCase))
+  // A member that was newly found to differ may have supplied the other branch, without a revert.
+  if (end && !judged && !open && snapshotCase.hasForked && snapshotCase.hasNewDamage)
     return { ...doubt, contradiction: { ...followedDamage, snapshotId } };
   if (!judged || (judged.isRevert && !judged.isDisputed)) return doubt;
   return { ...doubt, contradiction: { ...judged, snapshotId } };
-}
-
-/** A member that differs may have supplied the other branch, which is then no sign of a revert. */
-function isForkedByDamage({ hasForked, history: [newest], member }: SnapshotCase): boolean {
-  if (!(hasForked && newest && member)) return false;
-  const clusterId = recordedClusterId(newest) ?? null;
-  return member.arbiter.verdicts.damagedAmong(clusterId, newest.members).length > 0;
 }
 
 /** Returns null if nothing shows that the snapshot contradicts the backup. */

@@ -1,3 +1,4 @@
+import { idsOf } from '../../../../machines/backup/disputes.ts';
 import { snapshotsOf } from '../../../../machines/backup/graph/graph.ts';
 import type { TakenSnapshot } from '../../../../machines/backup/snapshot-facts.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
@@ -7,6 +8,7 @@ import {
   storedLineageState,
 } from '../../../../machines/backup/stored-lineage.ts';
 import { loadingMs } from '../../../../machines/database-time.ts';
+import type { MemberId } from '../../../../machines/facts.ts';
 import { votersKeyOf, votersOf } from '../../../../machines/quorum.ts';
 import { untilAborted } from '../../../adapters/object-stores/retry.ts';
 import type { Clock, Timers } from '../../../base/clock/clock.ts';
@@ -68,6 +70,8 @@ export class SnapshotTaker {
   #cleanedUp: Promise<unknown> = Promise.resolve();
   /** S30: after a snapshot had to end for etcd's sake, an old change log is better than none. */
   #wasPostponed = false;
+  /** The members that were known to differ when the last change log started. Null before that. */
+  #damagedBefore: readonly MemberId[] | null = null;
 
   constructor(deps: TakerDeps) {
     this.#deps = deps;
@@ -97,6 +101,7 @@ export class SnapshotTaker {
       throw error;
     });
     if (taken.kind === 'taken') this.#wasPostponed = false;
+    if (request.startsLog) this.#damagedBefore = this.#damagedIds();
     if (request.trigger === 'before-change' && taken.kind !== 'covered') this.secured = taken;
     return taken;
   }
@@ -160,6 +165,9 @@ export class SnapshotTaker {
             ...extra,
             arbiter: this.#deps.arbiter,
             hasRunningLog,
+            hasNewDamage: this.#damagedIds().some(
+              (id) => this.#damagedBefore?.includes(id) === false,
+            ),
             environment,
             onProgress: (progress) => {
               logProgress(progress);
@@ -178,6 +186,10 @@ export class SnapshotTaker {
     const tooMany =
       lineageSnapshots.length - this.lockedCount >= limit ? { isOneTooMany: true as const } : {};
     return { kind: 'taken', ...this.#summaryOf(record), ...tooMany };
+  }
+
+  #damagedIds(): readonly MemberId[] {
+    return idsOf(this.#deps.arbiter.verdicts.damaged.filter(({ kind }) => kind !== 'suspected'));
   }
 
   /** Returns null if the change log cannot take the snapshot's place. */

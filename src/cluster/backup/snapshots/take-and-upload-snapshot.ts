@@ -55,6 +55,8 @@ export interface TakeRequest
   readonly seen: Pick<Listing, 'entries' | 'unknown'>;
   /** The snapshot whose change log is known to differ from etcd's history, if there is one. */
   readonly abandonedId?: string | null;
+  /** As in `SnapshotCase`. */
+  readonly hasNewDamage?: boolean;
   readonly signal: AbortSignal;
   readonly onProblem: (message: string) => void;
   readonly onProgress?: OnProgress;
@@ -117,6 +119,7 @@ export async function takeAndUploadSnapshot(
         request.isRevertRuledOut ?? continuesRun(request.run ?? null, storedEnd?.run),
       isOptional: request.trigger === 'request' || request.hasRunningLog === true,
       hasForked: past.changes?.differ === true,
+      hasNewDamage: request.hasNewDamage,
       isRestored: parent !== null,
       earlierRevision,
       member: request.arbiter && { endpoint, arbiter: request.arbiter },
