@@ -38,6 +38,8 @@ import { type TakeRequest, takeAndUploadSnapshot } from './take-and-upload-snaps
 const extraSnapshots = 10;
 /** Enough for another node to take over the backup. It also gets the time to read the database. */
 const flushTimeoutMs = 5_000;
+/** Enough for a full spool at 4 MB/s. */
+const backlogTimeoutMs = 300_000;
 
 interface TakerDeps extends Pick<TakeRequest, 'environment'>, Pick<BackupHost, 'warnOfSecrets'> {
   readonly config: SnapshotConfig;
@@ -144,11 +146,7 @@ export class SnapshotTaker {
     if (continued)
       return { kind: 'continued', ...this.#summaryOf(continued.record), atMs: continued.atMs };
     await request.beforeSaving?.(signal);
-    if (changes.hasQueuedChanges) {
-      // S38: only stored changes can contradict the snapshot. It is taken even if they stay queued.
-      const limit = deadline(flushTimeoutMs, signal, clock);
-      await untilAborted(changes.storeBacklog(limit), limit).catch(() => signal.throwIfAborted());
-    }
+    if (changes.hasQueuedChanges) await this.#storeBacklog(request, signal);
     const run = reader.runOf(request.endpoint);
     const { abandonedId } = changes;
     const taking = { ...request, seen: listing, abandonedId, clock, run, onProblem, signal };
@@ -186,6 +184,18 @@ export class SnapshotTaker {
     const tooMany =
       lineageSnapshots.length - this.lockedCount >= limit ? { isOneTooMany: true as const } : {};
     return { kind: 'taken', ...this.#summaryOf(record), ...tooMany };
+  }
+
+  /** S38: only stored changes can contradict a snapshot. It is taken even if they stay queued. */
+  async #storeBacklog({ startsLog }: WatchedRequest, signal: AbortSignal): Promise<void> {
+    const { changes, clock } = this.#deps;
+    const link = linkedTo(signal);
+    // A stop or a change of members waits for any other snapshot.
+    const limit = deadline(startsLog ? backlogTimeoutMs : flushTimeoutMs, link.signal, clock);
+    await untilAborted(changes.storeBacklog(limit), limit).catch(() => undefined);
+    link.abort(undefined);
+    link.release();
+    signal.throwIfAborted();
   }
 
   #damagedIds(): readonly MemberId[] {
