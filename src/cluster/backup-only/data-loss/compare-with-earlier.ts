@@ -44,8 +44,8 @@ interface Context extends ComparisonDeps {
   readonly backup: BackupReader;
   /** Downloads the new snapshot at the first call. Null if it is unreadable. */
   readonly currentKeys: () => Promise<CurrentKeys | null>;
-  /** Later changes are not compared. */
-  readonly upTo: number;
+  /** What to compare, if not the end of the backup. */
+  readonly point?: { readonly revision: number; readonly from: string } | undefined;
 }
 
 const maxReplacedClusters = 16;
@@ -66,7 +66,7 @@ export async function compareWithEarlier(
   const backup = await BackupReader.open(store, { signal });
   let current: Promise<CurrentKeys | null> | undefined;
   const currentKeys = () => (current ??= readCurrent(first.entry, deps).catch(deps.onUnreadable));
-  const context = { ...deps, backup, currentKeys, upTo: Infinity };
+  const context = { ...deps, backup, currentKeys };
   const [last, ...alongside] = await earlierLineages(first.entry.record, backup, { store, signal });
   if (last === undefined) return { succession: {}, isOtherCluster: false };
   const comparison = await compareWith(last, first, context);
@@ -116,8 +116,9 @@ async function compareWith(
   const compared: EarlierBackup[] = [];
   for (const cluster of open) compared.push(await compareKeys(cluster, current, context));
   // The snapshot cannot have what a second writer has stored since it began.
-  const upTo = lastRevision < last.revision ? Math.max(lastRevision, record.revision) : Infinity;
-  const ofLast = await compareKeys(last, current, { ...context, upTo });
+  const revision = Math.max(lastRevision, record.revision);
+  const point = revision < last.revision ? { revision, from: newest.id } : undefined;
+  const ofLast = await compareKeys(last, current, { ...context, point });
   const evidence = {
     last: ofLast,
     lost: compared,
@@ -194,7 +195,7 @@ async function compareKeys(
 }
 
 async function readStored({ snapshotId }: LostCluster, current: CurrentKeys, context: Context) {
-  const { entry, ranges, revision } = await planEnd(snapshotId, context.backup);
+  const { entry, ranges, revision } = await planEnd(snapshotId, context);
   if (!isE2dEntry(entry)) throw new Error(`Snapshot ${entry.id} was not taken by e2d.`);
   const stored = new StoredKeys(current);
   let ofSnapshot = entry.record.revision;
@@ -203,15 +204,18 @@ async function readStored({ snapshotId }: LostCluster, current: CurrentKeys, con
     ofSnapshot = Math.max(ofSnapshot, at);
   });
   for await (const change of context.backup.changes(ranges, { inParts: true }))
-    if (change.revision > ofSnapshot && change.revision <= context.upTo)
+    if (change.revision > ofSnapshot)
       for (const event of change.events) stored.add(change.revision, event);
-  return { stored, end: Math.max(ofSnapshot, Math.min(revision ?? 0, context.upTo)) };
+  return { stored, end: Math.max(ofSnapshot, revision ?? 0) };
 }
 
 /** The change log may end in unverified changes, which may be those of the new cluster. */
-async function planEnd(from: string, backup: BackupReader): Promise<RestorePlan> {
+async function planEnd(from: string, { backup, point }: Context): Promise<RestorePlan> {
   const requester = restoreTargetFor(null, backup);
-  const latest = await backup.plan({ kind: 'latest', from }, requester);
+  const latest = await backup.plan(
+    point ? { kind: 'revision', ...point } : { kind: 'latest', from },
+    requester,
+  );
   const [nearest] = latest.kind === 'refusal' ? latest.nearest : [];
   const outcome = nearest
     ? await backup.plan({ ...nearest, kind: 'revision', from: nearest.entry.id }, requester)
