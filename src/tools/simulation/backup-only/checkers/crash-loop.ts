@@ -38,8 +38,8 @@ export class CrashLoopChecker implements BackupChecker {
     const taken = entries.filter((entry) => takenAtMs(entry) > sinceMs);
     const resumes = kind === 'crash-loop' && delayMs !== null;
     // S40: until a loss is resolved, each start needs a snapshot to see whether etcd was restored.
-    const resumable = taken.filter(({ record }) => !record.dataLoss);
-    if (resumes && resumable.length > forMs / snapshotEveryMs + spareSnapshots) {
+    const starts = new Set(taken.flatMap(({ record }) => (record.dataLoss ? record.lineage : [])));
+    if (resumes && taken.length - starts.size > forMs / snapshotEveryMs + spareSnapshots) {
       this.#report('liveness', 'a crash loop has stored more snapshots than were due');
     }
     // Otherwise each start takes a snapshot, and only a count limits their number.
