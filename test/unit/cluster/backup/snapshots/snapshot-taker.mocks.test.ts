@@ -24,7 +24,7 @@ async function startSnapshot(list: () => unknown = async () => ({ entries: [], u
     clock: systemClock,
     open: async () => ({ catalogue: { list } }),
     changes: {},
-    arbiter: { refuseDamaged: async () => undefined },
+    arbiter: { refuseDamaged: async () => undefined, verdicts: { damaged: [] } },
     reader: { runOf: () => null },
     progress: new SnapshotProgress(systemClock),
   } as never);
