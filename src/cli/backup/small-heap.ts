@@ -6,13 +6,7 @@ import type { Invocation } from '../command.ts';
  * reads these options at each collection, so they work in a running process. Buffers count as
  * growth, so a higher percentage saves CPU with large values, but costs 50 MB in every burst.
  */
-const growthOptions = ['--semi-space-growth-factor=1', '--heap-growing-percent=50'];
-/**
- * V8 then compacts its heap, and compiles only hot functions to machine code. Together, these save
- * 10 MB and cost up to a fifth more CPU.
- */
-const sizeOptions = ['--optimize-for-size', '--no-sparkplug', '--no-maglev'];
-const heapOptions = [...growthOptions, ...sizeOptions];
+const heapOptions = ['--semi-space-growth-factor=1', '--heap-growing-percent=50'];
 
 /**
  * Runs `e2d backup` with a small heap. The options must be set before its code is loaded, which
