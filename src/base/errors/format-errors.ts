@@ -1,13 +1,27 @@
 import { commandOption, words } from '../../../machines/advice/wording.ts';
-import { E2dError } from './e2d-error.ts';
+import { E2dError, textOf } from './e2d-error.ts';
+
+class CorruptDataError extends E2dError {
+  readonly reason: string;
+
+  constructor(reason: string, cause: unknown) {
+    super(`The snapshot is damaged: ${reason}.`, {
+      code: 'E2D_SNAPSHOT_CORRUPT',
+      remedy: 'Use another snapshot. Run "e2d snapshot list" to see them, newest first.',
+      cause,
+    });
+    this.reason = reason;
+  }
+}
 
 /** Creates the error for corrupt stored data. `reason` completes the message after a colon. */
 export function corruptError(reason: string, cause?: unknown): E2dError {
-  return new E2dError(`The snapshot is damaged: ${reason}.`, {
-    code: 'E2D_SNAPSHOT_CORRUPT',
-    remedy: 'Use another snapshot. Run "e2d snapshot list" to see them, newest first.',
-    cause,
-  });
+  return new CorruptDataError(reason, cause);
+}
+
+/** Like `textOf`, for a sentence about a segment, where the snapshot may be intact. */
+export function segmentProblemOf(thrown: unknown): string {
+  return thrown instanceof CorruptDataError ? thrown.reason : textOf(thrown);
 }
 
 export function snapshotKeyError(message: string): E2dError {

@@ -7,8 +7,8 @@ import {
   type Proof,
 } from '../../../../machines/backup/digests.ts';
 import type { ChangeRange, RestorePlan } from '../../../../machines/backup/planner/types.ts';
-import { textOf } from '../../../base/errors/e2d-error.ts';
 import { isEnvironmentError } from '../../../base/errors/environment-error.ts';
+import { segmentProblemOf } from '../../../base/errors/format-errors.ts';
 import { DamagedSegmentError } from '../change-log/segments/change-log-errors.ts';
 import { DigestError } from './digest-error.ts';
 import type { ProofReader } from './proof-reader.ts';
@@ -79,7 +79,7 @@ function partsOf({ ranges }: RestorePlan, upTo: number): Part[] {
 function footerProofOf({ range, segment }: Part, proofs: ProofReader): Promise<Proof | null> {
   return proofs.ofSegment(range, segment).catch((cause: unknown) => {
     if (isEnvironmentError(cause)) throw cause;
-    const what = `${segment.key} cannot be used (${textOf(cause)})`;
+    const what = `${segment.key} cannot be used (${segmentProblemOf(cause)})`;
     const revisions = { safe: segment.first - 1, last: range.chain.last };
     throw new DamagedSegmentError({ ...revisions, what, condition: 'damaged' }, { cause });
   });

@@ -8,9 +8,9 @@ import {
   isAlreadyExistsError,
   isMissingError,
 } from '../../../../adapters/object-stores/store-error.ts';
-import { E2dError, textOf } from '../../../../base/errors/e2d-error.ts';
+import { E2dError } from '../../../../base/errors/e2d-error.ts';
 import { isEnvironmentError } from '../../../../base/errors/environment-error.ts';
-import { corruptError } from '../../../../base/errors/format-errors.ts';
+import { corruptError, segmentProblemOf } from '../../../../base/errors/format-errors.ts';
 import type { SnapshotKey } from '../../formats/snapshot-key.ts';
 import { changeLogDirectoryOf } from './change-log-layout.ts';
 import { chunksOf, readAllChunks } from './fetch-segments.ts';
@@ -203,7 +203,7 @@ export class Compactor {
     signal.throwIfAborted();
     if (isMissingError(error)) return null;
     if (isStoreOrMachineError(error)) throw error;
-    this.#deps.onProblem(`Change log compaction skipped "${key}": ${textOf(error)}`);
+    this.#deps.onProblem(`Change log compaction skipped "${key}": ${segmentProblemOf(error)}`);
     return null;
   }
 }

@@ -4,9 +4,12 @@ import type {
 } from '../../../../../machines/backup/change-log-segments.ts';
 import type { DataCondition } from '../../../../../machines/verdict.ts';
 import type { Bounds, ObjectStore } from '../../../../adapters/object-stores/object-store.ts';
-import { textOf } from '../../../../base/errors/e2d-error.ts';
 import { isEnvironmentError } from '../../../../base/errors/environment-error.ts';
-import { corruptError, UnknownFormatError } from '../../../../base/errors/format-errors.ts';
+import {
+  corruptError,
+  segmentProblemOf,
+  UnknownFormatError,
+} from '../../../../base/errors/format-errors.ts';
 import { BrokenChangeLogError, DamagedSegmentError } from './change-log-errors.ts';
 import type { StoredChangeLog } from './change-log-layout.ts';
 import { fetchOriginals } from './fetch-segments.ts';
@@ -96,7 +99,7 @@ export async function* readChangeLog(
     } catch (error) {
       signal.throwIfAborted();
       if (error instanceof BrokenChangeLogError || isEnvironmentError(error)) throw error;
-      throw damagedError(`${segment.key} cannot be used (${textOf(error)})`, error);
+      throw damagedError(`${segment.key} cannot be used (${segmentProblemOf(error)})`, error);
     }
   }
 }

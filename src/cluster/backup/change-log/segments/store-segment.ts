@@ -1,8 +1,8 @@
 import { open } from 'node:fs/promises';
 import type { Bounds, ObjectStore } from '../../../../adapters/object-stores/object-store.ts';
 import { isAlreadyExistsError } from '../../../../adapters/object-stores/store-error.ts';
-import { E2dError, textOf } from '../../../../base/errors/e2d-error.ts';
-import { corruptError } from '../../../../base/errors/format-errors.ts';
+import { E2dError } from '../../../../base/errors/e2d-error.ts';
+import { corruptError, segmentProblemOf } from '../../../../base/errors/format-errors.ts';
 import { encrypt } from '../../formats/encryption.ts';
 import { gzipStored } from '../../formats/gzip.ts';
 import type { SnapshotKey } from '../../formats/snapshot-key.ts';
@@ -64,7 +64,7 @@ async function confirmStored(
     if (!(error instanceof E2dError) || !error.code.startsWith('E2D_SNAPSHOT_')) throw error;
     throw new E2dError(
       `Cannot store revisions ${name.first} to ${name.last}: the backup store already has an ` +
-        `unusable object "${objectKey}" (${textOf(error)}).`,
+        `unusable object "${objectKey}" (${segmentProblemOf(error)}).`,
       {
         code: 'E2D_CHAIN_BROKEN',
         remedy: 'A new snapshot restarts the change log.',

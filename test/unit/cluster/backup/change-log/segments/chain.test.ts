@@ -129,6 +129,7 @@ describe('stored changes', () => {
       message: expect.stringContaining('revisions 13 to 14 cannot be restored'),
       remedy: 'The newest revision that this change log can restore is 12.',
     });
+    await expect(readAll(objects)).rejects.not.toThrow('The snapshot is damaged');
     expect(await readAll(objects, null, 12)).toHaveLength(2);
   });
 });
