@@ -4,10 +4,11 @@ import type { LocalCluster, NamedPeer } from '../../../machines/unmanaged-restor
 import { BoltSource } from '../../adapters/etcd/data-dir/bolt-copy.ts';
 import { crc32c } from '../../adapters/etcd/data-dir/crc32c.ts';
 import { readDatabaseEnd } from '../../adapters/etcd/data-dir/database-end.ts';
-import { type KeyVersion, readVersionsAt } from '../../adapters/etcd/data-dir/database-keys.ts';
+import { visitVersions } from '../../adapters/etcd/data-dir/database-keys.ts';
 import { readDatabaseMembers } from '../../adapters/etcd/data-dir/database-members.ts';
 import { RecordReader } from '../../adapters/etcd/data-dir/database-records.ts';
 import { readOwner } from '../../adapters/etcd/data-dir/wal-owner.ts';
+import { RecordIndex } from '../restore/builder/record-index.ts';
 import { databaseOf, type UnmanagedMember, walOf } from './member.ts';
 
 /** The keys of a restore point. */
@@ -15,31 +16,39 @@ export interface PointKeys {
   readonly count: number;
   /** Differs if any key does. */
   readonly fingerprint: string;
-  /** The create revision and a checksum of each key that has no lease. */
+  readonly isKubernetes: boolean;
+  /** The create revision and a checksum of the keys without a lease, or of an even sample. */
   readonly marks: ReadonlyMap<string, string>;
 }
 
-const markOf = ({ createRevision, value }: Pick<KeyVersion, 'createRevision' | 'value'>) =>
+const markOf = (createRevision: number, value: Uint8Array) =>
   `${createRevision}:${crc32c(value, 0)}`;
 
 /** Nothing writes to this file, so it can be read many pages at a time, unlike a member's. */
-export async function readPointKeys(file: string, signal: AbortSignal): Promise<PointKeys> {
-  const [marks, leased] = [new Map<string, string>(), new Set<string>()];
-  const reader = new RecordReader();
+export async function readPointKeys(
+  file: string,
+  signal: AbortSignal,
+  maxMarks = 50_000,
+): Promise<PointKeys> {
+  const index = await RecordIndex.of(file, signal);
+  const step = Math.ceil(index.liveKeys / maxMarks);
+  const [reader, hash] = [new RecordReader(), createHash('sha256')];
+  const marks = new Map<string, string>();
+  let [record, count, unleased, isKubernetes] = [0, 0, 0, false];
   await BoltSource.read(file, signal, (source) =>
     source.visit(source.bucket('key'), (entry) => {
       const event = reader.read(entry).toEvent();
+      if (!index.isLiveAt(record++, Infinity) || event.kind !== 'put') return;
       const key = Buffer.from(event.key).toString('latin1');
-      if (event.kind === 'put') marks.set(key, markOf(event));
-      else marks.delete(key);
-      if (reader.hasLease) leased.add(key);
-      else leased.delete(key);
+      const mark = markOf(event.createRevision, event.value);
+      count += 1;
+      hash.update(`${key.length}:${key}${mark};`);
+      if (reader.hasLease) return;
+      isKubernetes ||= key.startsWith('/registry/');
+      if (unleased++ % step === 0) marks.set(key, mark);
     }),
   );
-  const [hash, count] = [createHash('sha256'), marks.size];
-  for (const [key, mark] of marks) hash.update(`${key.length}:${key}${mark};`);
-  for (const key of leased) marks.delete(key);
-  return { count, fingerprint: hash.digest('hex'), marks };
+  return { count, fingerprint: hash.digest('hex'), isKubernetes, marks };
 }
 
 /** Reads the IDs in a member's WAL. Null if it has no readable one. */
@@ -78,11 +87,18 @@ export async function readLocalCluster(
 }
 
 /** An installer writes a few keys identically, so a tenth of them must match. */
-async function compareKeys(database: string, { marks }: PointKeys) {
-  const query = { revision: Infinity, isWanted: () => true, keep: markOf };
-  const { versions } = await readVersionsAt(database, query);
-  const same = [...versions].filter(([key, mark]) => marks.get(key) === mark).length;
-  return { hasBackupKeys: same > 0 && same * 10 >= marks.size, keyCount: versions.size };
+export async function compareKeys(database: string, { marks }: PointKeys) {
+  // A set of names would take hundreds of MB.
+  const seen = new RecordIndex();
+  let [same, keyCount] = [0, 0];
+  await visitVersions(database, Infinity, (key, value, createRevision) => {
+    const isNewest = seen.add(1, key, 1) === 0;
+    if (!isNewest || value === null) return;
+    keyCount += 1;
+    const mark = marks.get(key.toString('latin1'));
+    if (mark !== undefined && mark === markOf(createRevision, value)) same += 1;
+  });
+  return { hasBackupKeys: same > 0 && same * 10 >= marks.size, keyCount };
 }
 
 /** A running etcd may reuse a page during the read. Damage may be the reason for the restore. */

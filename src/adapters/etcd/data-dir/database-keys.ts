@@ -99,10 +99,11 @@ export function readVersionsAt<Kept>(
 export function visitVersions(
   path: string,
   revision: number,
-  visit: (key: Buffer, value: Buffer | null) => void,
+  visit: (key: Buffer, value: Buffer | null, createRevision: number) => void,
 ): Promise<void> {
   return withBoltTree(path, async (tree, root) => {
-    for await (const { key, value } of versionsUpTo(revision, tree, root)) visit(key, value);
+    for await (const { key, value, fields } of versionsUpTo(revision, tree, root))
+      visit(key, value, Number(fields.get(createField) ?? 0));
   });
 }
 

@@ -82,7 +82,6 @@ async function restore(context: RestoreContext): Promise<void> {
   await refuseUnstoppable(context);
   const prepared = await prepareRestore(context);
   const { point, own, members, peers, incoming, clusterId } = prepared;
-  const isKubernetes = [...point.keys.marks.keys()].some((key) => key.startsWith('/registry/'));
   const base = await newRecord('restore', context);
   const draft: RestoreRecord = {
     ...base,
@@ -93,7 +92,7 @@ async function restore(context: RestoreContext): Promise<void> {
       name: point.name,
       keys: point.keys.count,
       finalRevision: point.finalRevision,
-      isKubernetes,
+      isKubernetes: point.keys.isKubernetes,
     },
     selectors: selectorsOf([invocation, prepared.pinned]),
     command: commandForOthers(prepared.pinned),
