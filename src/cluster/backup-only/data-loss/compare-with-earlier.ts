@@ -210,12 +210,16 @@ async function readStored({ snapshotId }: LostCluster, current: CurrentKeys, con
 }
 
 /** The change log may end in unverified changes, which may be those of the new cluster. */
-async function planEnd(from: string, { backup, point }: Context): Promise<RestorePlan> {
+async function planEnd(from: string, context: Context): Promise<RestorePlan> {
+  const { backup, point } = context;
   const requester = restoreTargetFor(null, backup);
   const latest = await backup.plan(
     point ? { kind: 'revision', ...point } : { kind: 'latest', from },
     requester,
   );
+  // Only `latest` refuses such changes.
+  if (point && latest.kind === 'plan' && latest.isDoubtful)
+    return planEnd(from, { ...context, point: undefined });
   const [nearest] = latest.kind === 'refusal' ? latest.nearest : [];
   const outcome = nearest
     ? await backup.plan({ ...nearest, kind: 'revision', from: nearest.entry.id }, requester)

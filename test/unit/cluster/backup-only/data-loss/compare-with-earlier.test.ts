@@ -1,13 +1,32 @@
+import { readdir, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { nameOfCoverageRecord } from '../../../../../machines/backup/coverage-records.ts';
 import type { E2dEntry } from '../../../../../machines/backup/snapshot-order.ts';
+import { readLineage } from '../../../../../src/cluster/backup/digests/compare-history.ts';
 import { openSnapshots } from '../../../../../src/cluster/backup/open-snapshots.ts';
 import { compareWithEarlier } from '../../../../../src/cluster/backup-only/data-loss/compare-with-earlier.ts';
 import { load } from '../../../base/config/machine.ts';
-import { del, storeOf, taken } from '../../../cli/snapshot/stored-history.ts';
+import { del, second, storeOf, taken } from '../../../cli/snapshot/stored-history.ts';
 
 const ofCluster = (sequence: number) => ({
   external: { clusterId: 'c1', endpoints: ['http://a:2379'], sequence },
 });
+
+const entryOf = (record) =>
+  ({ kind: 'e2d', id: record.id, takenAt: record.takenAt, record }) as E2dEntry;
+
+function putAt(revision: number) {
+  const key = Buffer.from(`key-${revision}`);
+  return { kind: 'put', key, value: key, createRevision: revision, version: 1 } as const;
+}
+
+async function open(store: string) {
+  const config = await load({ flags: { 'snapshot-backup-url': `file://${store}` } });
+  const snapshots = await openSnapshots(config.snapshots);
+  onTestFinished(() => snapshots.close());
+  return snapshots;
+}
 
 test('the new snapshot is read once, also if several lineages came before it', async ({
   signal,
@@ -16,11 +35,8 @@ test('the new snapshot is read once, also if several lineages came before it', a
     [taken(0, 'oak', 100, ofCluster(1)), { 20: del('x'), 40: del('y') }],
     [taken(10, 'elm', 100, ofCluster(2)), { 21: del('x'), 41: del('y') }],
   );
-  const config = await load({ flags: { 'snapshot-backup-url': `file://${store}` } });
-  const snapshots = await openSnapshots(config.snapshots);
-  onTestFinished(() => snapshots.close());
-  const record = taken(60, 'new', 1, { ...ofCluster(3), raftIndex: 4 });
-  const entry = { kind: 'e2d', id: record.id, takenAt: record.takenAt, record } as E2dEntry;
+  const snapshots = await open(store);
+  const entry = entryOf(taken(60, 'new', 1, { ...ofCluster(3), raftIndex: 4 }));
   const read: string[] = [];
   const { succession } = await compareWithEarlier(
     { entry, keys: null, mayBeDamaged: false },
@@ -32,13 +48,41 @@ test('the new snapshot is read once, also if several lineages came before it', a
       async readVersions({ record: { lineage } }, _, visit) {
         read.push(lineage);
         if (lineage === 'new') return;
-        for (let revision = 2; revision < 60; revision++) {
-          const key = Buffer.from(`key-${revision}`);
-          visit(revision, { kind: 'put', key, value: key, createRevision: revision, version: 1 });
-        }
+        for (let revision = 2; revision < 60; revision++) visit(revision, putAt(revision));
       },
     },
   );
   expect(succession.dataLoss).toBeDefined();
   expect(read.toSorted()).toEqual(['elm', 'new', 'oak']);
+});
+
+test("S40: a second writer's unverified changes do not hide a loss", async ({ signal }) => {
+  const old = taken(0, 'oak', 100, ofCluster(1));
+  const changes = Object.fromEntries(
+    Array.from({ length: 30 }, (_, at) => [at + 1, putAt(101 + at)]),
+  );
+  const store = await storeOf([old, changes]);
+  const snapshots = await open(store);
+  const { point } = (await readLineage(snapshots, 'oak', signal)).end;
+  const segment = (await readdir(store, { recursive: true })).find((name) =>
+    name.includes(point.mark),
+  );
+  const doubt = nameOfCoverageRecord({ ...point, kind: 'unverified', atMs: second(30) });
+  await writeFile(join(store, dirname(segment), doubt), '');
+  const { end } = await readLineage(await open(await storeOf([old, {}])), 'oak', signal);
+  const entry = entryOf(taken(60, 'new', 120, { ...ofCluster(2), raftIndex: 125 }));
+  const { succession } = await compareWithEarlier(
+    { entry, keys: null, mayBeDamaged: false, before: { newest: entryOf(old), end } },
+    {
+      snapshots,
+      signal,
+      onDownload: () => undefined,
+      onUnreadable: (error) => expect.unreachable(String(error)),
+      async readVersions({ record: { lineage } }, _, visit) {
+        const [first, last] = lineage === 'new' ? [101, 120] : [2, 59];
+        for (let revision = first; revision <= last; revision++) visit(revision, putAt(revision));
+      },
+    },
+  );
+  expect(succession.dataLoss?.lost).toMatchObject([{ lineage: 'oak', keys: 58 }]);
 });
