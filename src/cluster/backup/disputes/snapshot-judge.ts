@@ -28,7 +28,7 @@ export interface SnapshotCase extends SegmentSource {
   readonly isOptional?: boolean;
   /** The stored history has forked, so its end vouches for nothing. */
   readonly hasForked?: boolean;
-  /** A member was found to differ since this process last started a change log. */
+  /** A voter that was found to differ may have supplied changes to the current change log. */
   readonly hasNewDamage?: boolean | undefined;
   /** The cluster was built from a restore, which has checked its keys. */
   readonly isRestored?: boolean;

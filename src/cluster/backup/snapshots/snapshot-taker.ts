@@ -72,7 +72,10 @@ export class SnapshotTaker {
   #cleanedUp: Promise<unknown> = Promise.resolve();
   /** S30: after a snapshot had to end for etcd's sake, an old change log is better than none. */
   #wasPostponed = false;
-  /** The members that were known to differ when the last change log started. Null before that. */
+  /**
+   * The members that were known to differ when this process last began a new change log. A log that
+   * it only continues may have their changes. Null at first, because a revert restarts e2d.
+   */
   #damagedBefore: readonly MemberId[] | null = null;
 
   constructor(deps: TakerDeps) {
@@ -103,7 +106,9 @@ export class SnapshotTaker {
       throw error;
     });
     if (taken.kind === 'taken') this.#wasPostponed = false;
-    if (request.startsLog) this.#damagedBefore = this.#damagedIds();
+    if (request.startsLog)
+      this.#damagedBefore =
+        taken.kind === 'taken' ? this.#damagedIds() : (this.#damagedBefore ?? []);
     if (request.trigger === 'before-change' && taken.kind !== 'covered') this.secured = taken;
     return taken;
   }
@@ -163,9 +168,9 @@ export class SnapshotTaker {
             ...extra,
             arbiter: this.#deps.arbiter,
             hasRunningLog,
-            hasNewDamage: this.#damagedIds().some(
-              (id) => this.#damagedBefore?.includes(id) === false,
-            ),
+            hasNewDamage: this.#deps.arbiter.verdicts
+              .damagedAmong(status.clusterId, members)
+              .some(({ id }) => this.#damagedBefore?.includes(id) === false),
             environment,
             onProgress: (progress) => {
               logProgress(progress);

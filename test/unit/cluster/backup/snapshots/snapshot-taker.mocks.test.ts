@@ -1,9 +1,11 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { systemClock } from '../../../../../src/base/clock/clock.ts';
+import { MemberVerdicts } from '../../../../../src/cluster/backup/disputes/verdict-store.ts';
 import { SnapshotProgress } from '../../../../../src/cluster/backup/reports/snapshot-progress.ts';
 import { SnapshotTaker } from '../../../../../src/cluster/backup/snapshots/snapshot-taker.ts';
 import type { TakeRequest } from '../../../../../src/cluster/backup/snapshots/take-and-upload-snapshot.ts';
-import { status } from '../../../../support/builders.ts';
+import { member, status } from '../../../../support/builders.ts';
+import { buildRecord } from '../listing/build-entries.ts';
 
 const upload = vi.hoisted(() => vi.fn<(store: unknown, request: TakeRequest) => unknown>());
 vi.mock('../../../../../src/cluster/backup/snapshots/take-and-upload-snapshot.ts', () => ({
@@ -11,6 +13,9 @@ vi.mock('../../../../../src/cluster/backup/snapshots/take-and-upload-snapshot.ts
 }));
 vi.mock('../../../../../src/cluster/backup/encryption-guard.ts', () => ({
   refuseDroppedEncryption: vi.fn(),
+}));
+vi.mock('../../../../../src/cluster/backup/change-log/find-log-to-continue.ts', () => ({
+  findLogToContinue: async () => ({ record: buildRecord({}), atMs: 0 }),
 }));
 afterEach(() => vi.useRealTimers());
 
@@ -24,7 +29,7 @@ async function startSnapshot(list: () => unknown = async () => ({ entries: [], u
     clock: systemClock,
     open: async () => ({ catalogue: { list } }),
     changes: {},
-    arbiter: { refuseDamaged: async () => undefined, verdicts: { damaged: [] } },
+    arbiter: { refuseDamaged: async () => undefined, verdicts: new MemberVerdicts() },
     reader: { runOf: () => null },
     progress: new SnapshotProgress(systemClock),
   } as never);
@@ -58,4 +63,43 @@ test.each([
   expect(onError).toHaveBeenCalledTimes(Number(cancels));
   await vi.advanceTimersByTimeAsync(90_000);
   expect(onError).toHaveBeenCalledOnce();
+});
+
+/** Each step is a verdict about member a, or a request to start a change log. */
+test.each([
+  [['taken', 'damaged'], true],
+  [['damaged', 'continued'], true],
+  [['taken', 'damaged', 'continued'], true],
+  [['damaged', 'taken'], false],
+  [['damaged', 'taken', 'continued'], false],
+  [['damaged'], false],
+  [['taken', 'damaged in another cluster'], false],
+])('S38: after %j, damage can explain a fork: %s', async (steps, hasNewDamage) => {
+  upload.mockReset().mockResolvedValue(buildRecord({}));
+  const [verdicts, own, { signal }] = [new MemberVerdicts(), status('b'), new AbortController()];
+  const members = [member('a'), member('b'), member('c')];
+  const taker = new SnapshotTaker({
+    clock: systemClock,
+    config: { retention: {} },
+    open: async () => ({ catalogue: { list: async () => ({ entries: [], unknown: [] }) } }),
+    changes: { followDuring: (_, save) => save(), noteSnapshot: vi.fn() },
+    arbiter: { refuseDamaged: async () => undefined, verdicts },
+    reader: { runOf: () => null },
+    progress: new SnapshotProgress(systemClock),
+    onTaken: vi.fn(),
+  } as never);
+  const endpoint = { status: () => own, memberList: () => ({ members }) };
+  for (const step of [...steps, 'taken']) {
+    const clusterId = step === 'damaged' ? own.clusterId : 'other';
+    const request = {
+      lineage: 'oak',
+      endpoint,
+      startsLog: true,
+      mayContinue: step === 'continued',
+    };
+    if (step.startsWith('damaged'))
+      await verdicts.record([member('a').id], 'damaged', { clusterId, signal });
+    else expect(await taker.take(request as never, signal)).toMatchObject({ kind: step });
+  }
+  expect(upload.mock.lastCall?.[1]).toMatchObject({ hasNewDamage });
 });
