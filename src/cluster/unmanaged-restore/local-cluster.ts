@@ -31,10 +31,9 @@ export async function readPointKeys(
   maxMarks = 50_000,
 ): Promise<PointKeys> {
   const index = await RecordIndex.of(file, signal);
-  const step = Math.ceil(index.liveKeys / maxMarks);
   const [reader, hash] = [new RecordReader(), createHash('sha256')];
   const marks = new Map<string, string>();
-  let [record, count, unleased, isKubernetes] = [0, 0, 0, false];
+  let [record, count, unleased, step, isKubernetes] = [0, 0, 0, 1, false];
   await BoltSource.read(file, signal, (source) =>
     source.visit(source.bucket('key'), (entry) => {
       const event = reader.read(entry).toEvent();
@@ -46,6 +45,9 @@ export async function readPointKeys(
       if (reader.hasLease) return;
       isKubernetes ||= key.startsWith('/registry/');
       if (unleased++ % step === 0) marks.set(key, mark);
+      if (marks.size <= maxMarks) return;
+      step *= 2;
+      for (const [at, name] of [...marks.keys()].entries()) if (at % 2 === 1) marks.delete(name);
     }),
   );
   return { count, fingerprint: hash.digest('hex'), isKubernetes, marks };

@@ -41,10 +41,6 @@ export class RecordIndex {
     });
   }
 
-  get liveKeys(): number {
-    return this.#live.count;
-  }
-
   /** Adds a record, and returns the key's previous version. A missing key has version 0. */
   add(revision: number, key: Uint8Array, version: number): number {
     const [row, ends] = [this.#row, this.#endRevisions];

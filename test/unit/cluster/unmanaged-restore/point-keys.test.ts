@@ -62,9 +62,15 @@ test('of many keys, it keeps an even sample, but counts and hashes all', async (
     readPointKeys(await exportOf([allPuts, [last]]), signal, 20);
   const keys = await read(put('/registry/pods/web', 'a'));
   expect(keys).toMatchObject({ count: 101, isKubernetes: true });
-  expect([...keys.marks.keys()]).toEqual(names.filter((_, index) => index % 6 === 0));
+  expect([...keys.marks.keys()]).toEqual(names.filter((_, index) => index % 8 === 0));
   expect((await read(put('/registry/pods/web', 'b'))).fingerprint).not.toBe(keys.fingerprint);
   expect(await read(put('other', 'a'))).toMatchObject({ isKubernetes: false });
+});
+
+test('keys with a lease do not thin out the sample', async () => {
+  const leased = names.map((name) => put(name, 'a', { leaseId: '7' }));
+  const file = await exportOf([leased, [put('x', 'a'), put('y', 'a')]]);
+  expect([...(await readPointKeys(file, signal, 20)).marks.keys()]).toEqual(['x', 'y']);
 });
 
 test("only the newest version of a member's key is counted and compared", async () => {
