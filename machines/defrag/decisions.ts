@@ -173,9 +173,11 @@ const pauses = {
 
 export function defragmentationPauseMs({ defragmentation }: DefragContext): number {
   const { members = [], obstacle } = defragmentation?.outcome ?? {};
+  const isSkipping = defragmentation?.skipped !== undefined;
+  // A new leader finds its predecessor still defragmenting itself, and takes over the wait for space.
+  if (isSkipping && obstacle?.kind === 'busy' && members.length === 0) return pauses.diskSpaceMs;
   if (obstacle && isTemporary({ members, obstacle })) return pauses.defragmentationRetryMs;
   const hasHelped = obstacle === undefined && members.length > 0 && members.every(hasReleasedSpace);
-  const isSkipping = defragmentation?.skipped !== undefined;
   if (isSkipping && (hasHelped || defragmentation.outcome === undefined)) return pauses.diskSpaceMs;
   return hasHelped ? pauses.defragmentedMs : pauses.uselessDefragmentationMs;
 }

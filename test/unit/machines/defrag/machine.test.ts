@@ -111,6 +111,13 @@ describe('defragmentation backs off', () => {
     expect(run.delayOf('defragmentationPause')).toBe(pauseMs);
   });
 
+  test('only briefly if another node held the lock while a member waits for disk space', () => {
+    const waiting = { ...database, memberId: 'mc', name: 'c', blocker: 'Not enough disk space.' };
+    const run = fragmented().done('weighDefragmentation', [database, waiting]);
+    run.done('defragment', { members: [], obstacle: { kind: 'busy', holder: 'b' } });
+    expect(run.delayOf('defragmentationPause')).toBe(20_000);
+  });
+
   test('after a timeout while the databases were measured', () => {
     const run = fragmented().fails('weighDefragmentation', 'deadline');
     expect(run.delayOf('defragmentationPause')).toBe(300_000);
