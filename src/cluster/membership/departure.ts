@@ -20,6 +20,7 @@ import {
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
+import { EtcdError } from '../../adapters/etcd/client/etcd-error.ts';
 import {
   readClusterRequests,
   storeDepartureRequest,
@@ -171,20 +172,28 @@ async function checkJoin(
   return [leaving.mayReturn && votersOf(seen.members).every(serves) ? finding : asWarning(finding)];
 }
 
+const maxDisarmAttempts = 5;
+
 /** Stores the request. The cluster then removes the member (S25). */
 export async function requestDeparture(
   { leaving, requests, disarmsThrough }: CheckedDeparture,
   requester: Requester,
   { etcd, bounds }: ReachedCluster,
 ): Promise<void> {
-  if (disarmsThrough !== null) await disarmCorruptAlarm(disarmsThrough, bounds);
-  try {
-    await storeDepartureRequest(etcd, { ...requester, seen: requests, member: leaving }, bounds);
-  } catch (problem) {
-    // The request failed and the data still differs, so raise the alarm again.
-    if (disarmsThrough !== null)
+  const request = { ...requester, seen: requests, member: leaving };
+  if (disarmsThrough === null) return void (await storeDepartureRequest(etcd, request, bounds));
+  for (let attempt = 1; ; attempt += 1) {
+    await disarmCorruptAlarm(disarmsThrough, bounds);
+    try {
+      return void (await storeDepartureRequest(etcd, request, bounds));
+    } catch (problem) {
+      // etcd's next check can raise the alarm again before the request is stored.
+      const isAlarmBack = problem instanceof EtcdError && problem.code === 'corrupt';
+      if (isAlarmBack && attempt < maxDisarmAttempts) continue;
+      // The request failed and the data still differs, so raise the alarm again.
       await etcd.raise({ memberId: leaving.id, kind: 'corrupt' }, bounds);
-    throw problem;
+      throw problem;
+    }
   }
 }
 
