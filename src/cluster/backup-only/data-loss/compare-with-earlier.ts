@@ -95,8 +95,8 @@ async function compareWith(
   const { record } = entry;
   const now = await readLineage(store, earlier.name, signal);
   const last = await endOf(earlier, { end: now.end, first: entry }, backup);
-  const { newest, end } =
-    before?.newest.record.lineage === earlier.name ? before : { ...earlier, end: now.end };
+  const atStart = before?.newest.record.lineage === earlier.name ? before : undefined;
+  const { newest, end } = atStart ?? { ...earlier, end: now.end };
   const lastRevision = end?.point.revision ?? last.revision;
   const open = lostBefore(backup.listing.entries, earlier.name);
   const withLost = (lost: readonly LostCluster[]): Succession => ({
@@ -133,8 +133,14 @@ async function compareWith(
     bumpedTo: current?.bumpedTo ?? 0,
   };
   const lost = lostClusters(evidence);
+  // If a second writer's end is newer than the snapshot, only a digest can show a revert.
+  const isOvertaken =
+    atStart === undefined &&
+    lastRevision > record.revision &&
+    last.backedUpAtMs >= takenAtMs(entry);
+  const followsRestore = hasOtherKeys(evidence) && (!isOvertaken || evidence.hasOtherDigest);
   return {
-    succession: { ...withLost(lost), ...(hasOtherKeys(evidence) && { followsRestore: true }) },
+    succession: { ...withLost(lost), ...(followsRestore && { followsRestore }) },
     isOtherCluster: lost.at(-1)?.lineage !== open.at(-1)?.lineage,
     data: lost.includes(ofLast.cluster) ? 'lost' : ofLast.keys?.stored === 0 ? 'empty' : 'kept',
   };

@@ -86,3 +86,33 @@ test("S40: a second writer's unverified changes do not hide a loss", async ({ si
   );
   expect(succession.dataLoss?.lost).toMatchObject([{ lineage: 'oak', keys: 58 }]);
 });
+
+test.for([
+  ['stored after the snapshot began show no revert', 10, undefined],
+  ['stored before the snapshot began show a revert', 60, true],
+] as const)(
+  "a second writer's later changes that were %s",
+  async ([, at, expected], { signal }) => {
+    const overwrites = Object.fromEntries(
+      [2, 3, 4].map((created) => [
+        20 + created,
+        { ...putAt(created), value: Buffer.from('later') },
+      ]),
+    );
+    const snapshots = await open(await storeOf([taken(0, 'oak', 100, ofCluster(1)), overwrites]));
+    const { succession } = await compareWithEarlier(
+      { entry: entryOf(taken(at, 'new', 100, ofCluster(2))), keys: null, mayBeDamaged: false },
+      {
+        snapshots,
+        signal,
+        onDownload: () => undefined,
+        onUnreadable: (error) => expect.unreachable(String(error)),
+        async readVersions(_entry, _bounds, visit) {
+          for (let revision = 2; revision <= 100; revision++) visit(revision, putAt(revision));
+        },
+      },
+    );
+    expect(succession.dataLoss).toBeUndefined();
+    expect(succession.followsRestore).toBe(expected);
+  },
+);
