@@ -50,9 +50,6 @@ const maxLostClusters = 4;
 /** More than an installer writes before the first snapshot. */
 const minUncomparedKeys = 2_000;
 
-/** Fewer keys can all come and go during an ordinary gap. */
-const minVanishedKeys = 10;
-
 /** Returns the clusters whose data etcd lacks, oldest first. */
 export function lostClusters(evidence: LossEvidence): readonly LostCluster[] {
   const all = [...evidence.lost, evidence.last];
@@ -89,7 +86,7 @@ function sourceOf(all: readonly EarlierBackup[], evidence: LossEvidence): Earlie
 /** A new cluster with only an installer's keys contradicts nothing once it is past the old position. */
 function isGap(evidence: LossEvidence): boolean {
   const [stored, known] = [evidence.last.keys?.stored ?? 0, evidence.last.keys?.known ?? 0];
-  const haveVanished = stored >= minVanishedKeys && 10 * known < stored;
+  const haveVanished = 10 * known < stored;
   return !evidence.hasOtherPosition && !hasOtherKeys(evidence) && !haveVanished;
 }
 

@@ -81,6 +81,7 @@ const rotated = [
 
 test.each<[string, Writes | null, Writes, Now?]>([
   ['an empty etcd', data, []],
+  ['a gap after which a few keys are all gone', installer, [], { isBroken: false }],
   [
     'a new cluster that is past the old revision with only leases',
     data,
@@ -128,7 +129,12 @@ test.each<[string, Writes | null, Writes, Now?]>([
   ['a gap in which every key was rewritten', data, rewritten, { isBroken: false }],
   ['a gap whose backup is unreadable', null, data, { isBroken: false }],
   ['damage to the only value', puts(1, 'a'), puts(1, 'b'), { isBroken: false, mayBeDamaged: true }],
-  ['a gap in which a few keys were deleted', installer, [], { isBroken: false }],
+  [
+    'a gap in which most of a few keys were deleted',
+    installer,
+    installer.slice(0, 1),
+    { isBroken: false },
+  ],
   ['the end of a cluster without keys', [], []],
   ['the end of a cluster whose keys all had a lease', puts(60, 'lease'), []],
   ['a revert that leaves a tenth of the keys', data, data.slice(0, 6)],
