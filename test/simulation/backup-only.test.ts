@@ -317,3 +317,12 @@ test('S38: the changes that an outage has held back contradict a damaged snapsho
   const { violations } = await runBackupScenario(drawBackupScenario(44_000_290));
   expect(violations).toEqual([]);
 });
+
+test.each([
+  ['a second writer that starts during the first snapshot reports no revert', 45_000_144],
+  ['S6: two writers keep the tested snapshots of each other', 44_000_062],
+  ['S40: a wiped cluster of nine keys is lost, although it has passed its revision', 45_000_130],
+])('%s', async (_, seed) => {
+  const { violations } = await runBackupScenario(drawBackupScenario(seed));
+  expect(violations).toEqual([]);
+});

@@ -111,9 +111,19 @@ export function lineagesEndedBefore(
   const all = externalLineages(entries);
   const own = all.find(({ name }) => name === lineage);
   if (own === undefined) return ownAncestorsOf(entries, lineage);
-  // A second writer may still be running, so only lineages that stopped before the snapshot count.
   return lineagesOfCluster(own, all, logs)
-    .filter((other) => other.name !== lineage && lastActiveMs(other, logs) < takenAtMs(snapshot))
+    .filter((other) => other !== own && endedByMs(other, own, logs) < takenAtMs(snapshot))
     .sort((a, b) => byTime(a.newest, b.newest))
     .map(({ name }) => name);
+}
+
+/**
+ * A second writer may store nothing between its snapshots. So a lineage that has run alongside
+ * `own` has ended only once it has missed two of them.
+ */
+function endedByMs(other: ExternalLineage, own: ExternalLineage, logs: ListedLogs): number {
+  const lastMs = lastActiveMs(other, logs);
+  const [, previous = other.newest] = other.snapshots;
+  const paceMs = Math.max(0, takenAtMs(other.newest) - takenAtMs(previous));
+  return lastMs > own.sinceMs ? lastMs + 2 * paceMs : lastMs;
 }

@@ -306,6 +306,18 @@ describe('retention', () => {
     expect(await prunedBy({}, [1, 95], [15, 20], ...later)).toEqual(['l2']);
   });
 
+  test.each([
+    ['spares a second writer between its snapshots', 100, []],
+    ['prunes a second writer that has missed two snapshots', 150, ['l2', 'l3']],
+  ])('S6: %s', async (_, last, pruned) => {
+    const store = new BackupFixture();
+    const ids = [(await snapshotIn(store, 'l4', 10)).id];
+    for (const revision of [60, 90]) ids.push((await snapshotIn(store, 'other', revision)).id);
+    ids.push((await snapshotIn(store, 'l4', last + 1)).id);
+    const removed = await prune(store, ids, { nowMs: second(last + 500) });
+    expect(removed.filter((name) => name !== 'l1').sort()).toEqual(pruned);
+  });
+
   test('S6: spares a copy that still runs', async () => {
     expect(await prunedBy({}, [1, 110], ...later)).not.toContain('l1');
   });
