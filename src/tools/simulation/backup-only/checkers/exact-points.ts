@@ -83,8 +83,10 @@ export class ExactPointsChecker implements BackupChecker {
     const [first] = truth?.clusters ?? [];
     if (sources.some((one) => one !== first))
       return void this.#world.knownRisks.add('unseen-rollback');
-    // S35: an operator may ask for an unverified revision by its number, and is warned of a revert.
-    if (plan.isDoubtful && point.kind === 'revision' && (truth?.clusters.size ?? 0) > 1) return;
+    // S35: an operator may ask for an unverified revision by its number, and is warned of a second
+    // history. A member that has skipped writes has one too.
+    const histories = [...(truth?.clusters ?? [])].flatMap((one) => this.#world.historiesOf(one));
+    if (plan.isDoubtful && point.kind === 'revision' && histories.length > 1) return;
     const result = `revision ${keyspace.revision}, whose keys the cluster did not have then`;
     this.#report('S26', `${request} restores ${result}`);
   }
