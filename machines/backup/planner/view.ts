@@ -102,7 +102,7 @@ export function planFor(target: Target, view: View): RestorePlan | null {
     warnings.push(`The last restore test of these changes failed: ${failure}`);
   const plan = { kind: 'plan', ...best, isPinned, skipped: [], warnings } as const;
   if (!isDoubtful(best)) return plan;
-  const doubt = `Revision ${revision} is unverified: e2d stored it before it could compare etcd with the backup. If the cluster had been reverted just before, this data never existed.`;
+  const doubt = `Revision ${revision} is unverified: e2d stored it before it could compare etcd with the backup. If the cluster had been reverted just before, or e2d had read a damaged member, this data never existed.`;
   return { ...plan, isDoubtful: true, warnings: [...warnings, doubt] };
 }
 
