@@ -133,12 +133,12 @@ async function compareWith(
     bumpedTo: current?.bumpedTo ?? 0,
   };
   const lost = lostClusters(evidence);
-  // If a second writer's end is newer than the snapshot, only a digest can show a revert.
-  const isOvertaken =
-    atStart === undefined &&
-    lastRevision > record.revision &&
-    last.backedUpAtMs >= takenAtMs(entry);
-  const followsRestore = hasOtherKeys(evidence) && (!isOvertaken || evidence.hasOtherDigest);
+  // A second writer's lineage can differ without a revert: it is newer, or follows a damaged member.
+  const isNewer = lastRevision > record.revision && last.backedUpAtMs >= takenAtMs(entry);
+  const isDisputed = newest.record.contradiction?.isDisputed === true;
+  const isExplained =
+    atStart === undefined && (isDisputed || (isNewer && !evidence.hasOtherDigest));
+  const followsRestore = hasOtherKeys(evidence) && !isExplained;
   return {
     succession: { ...withLost(lost), ...(followsRestore && { followsRestore }) },
     isOtherCluster: lost.at(-1)?.lineage !== open.at(-1)?.lineage,
