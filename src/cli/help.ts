@@ -17,11 +17,12 @@ const featured: Readonly<Record<string, readonly string[]>> = {
     'backup',
     'status',
     'undo',
+    'restore',
     'snapshot',
     'usage',
     'adopt',
   ],
-  'For a cluster that e2d runs': ['run', 'cluster', 'restore', 'recover'],
+  'For a cluster that e2d runs': ['run', 'cluster', 'recover'],
 };
 
 /** A featured group has no summary of its own, unlike a command. */

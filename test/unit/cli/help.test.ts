@@ -31,8 +31,8 @@ test('the top-level help fits on one screen and lists every command', () => {
   expect([...described, ...named, 'ctl'].sort()).toEqual([...firstWords].sort());
 });
 
-test('the top-level help offers e2d status for any etcd', () => {
-  expect(overviewHelp(commands).split('For a cluster that e2d runs')[0]).toContain('\n  status ');
+test.each(['status', 'restore'])('the top-level help offers e2d %s for any etcd', (name) => {
+  expect(overviewHelp(commands).split('For a cluster that e2d runs')[0]).toContain(`\n  ${name} `);
 });
 
 test.each(['backup', 'usage'])('the top-level help describes e2d %s', (name) => {
