@@ -89,6 +89,7 @@ import {
 import { degradedMemberWarnings, otherPeerUrlWarning } from './degraded-members.ts';
 import { foreignNodesWarning } from './foreign-nodes-warning.ts';
 import { failsHandshake } from './health.ts';
+import { currentDecisionOf } from './inspect.ts';
 import { describeNextStep, isStuck, type NextStepInputs } from './next-step.ts';
 import { pauseReport } from './pause.ts';
 import { rivalWarning, unmanagedSuccessorWait } from './rival-warning.ts';
@@ -174,7 +175,8 @@ function nodeReport(snapshot: NodeSnapshot, inputs: StatusInputs): StatusReport[
 /** Builds a node's status report from its chart. */
 export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): StatusReport {
   const { context } = snapshot;
-  const { identity, decision } = context;
+  const { identity } = context;
+  const decision = currentDecisionOf(snapshot);
   const status = ownStatus(context);
   const backup = snapshotReport(snapshot, inputs.clock, inputs);
   const snapshots = backup && { ...backup, ...inputs.storeAges };

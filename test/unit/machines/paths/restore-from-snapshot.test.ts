@@ -6,6 +6,7 @@ import { announcementOf } from '../../../../machines/node/announcement.ts';
 import type { NodeEvent } from '../../../../machines/node/events.ts';
 import type { NodeSettings } from '../../../../machines/node/settings.ts';
 import { currentDecisionOf } from '../../../../src/node/reports/inspect.ts';
+import { statusReport } from '../../../../src/node/reports/status.ts';
 import { waitingFor } from '../../../../src/node/reports/waiting-for.ts';
 import { acknowledgedRollbackRun, plan as boundPlan } from '../../../support/bound-to-go-back.ts';
 import { identity, member, peer, settings, status, statuses } from '../../../support/builders.ts';
@@ -146,6 +147,9 @@ describe('the coordinator of a restore', () => {
     expect(currentDecisionOf(run.snapshot)?.reason).toBe(run.context.decision?.reason);
     run.done('installSnapshot', { movedTo: null }).done('launchEtcd', { pid: 7 }).send(probed());
     expect(currentDecisionOf(run.snapshot)?.reason).toBe('the restore has finished on this node');
+    const clock = { nowMs: () => 0, wallTime: () => new Date(0) };
+    const inputs = { clock, certificates: [], warnings: [], search: null, room: null };
+    expect(statusReport(run.snapshot, inputs).decision?.reason).toContain('has finished');
   });
 
   test('never lets etcd create a new cluster, in case the restored data has been lost', () => {
