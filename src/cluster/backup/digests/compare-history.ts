@@ -135,17 +135,27 @@ export async function compareWithEnd(
     received?.after ?? end.point.revision,
     end.ahead ? lastRevisionOfRange(end.ahead) : 0,
   );
-  const keys = await reader
-    .read(endpoint, { from: end.verified.revision, upTo: last, signal })
-    .catch(async (problem: unknown) => {
-      if (problem instanceof InvalidDatabase)
-        await comparison.arbiter?.ask({ endpoint, end, keys: null, isMalformed: true, signal });
-      throw problem;
-    });
-  if (received) keys.apply(received.changes);
-  const verdict = await judge(end, keys, comparison);
-  if (verdict === 'different') await comparison.arbiter?.ask({ endpoint, end, keys, signal });
-  return { verdict, keys };
+  const link = linkedTo(signal);
+  // This starts first, because etcd may compact these changes during a long read.
+  const hasChanges = matchesUnverifiedChanges(end, { ...comparison, signal: link.signal });
+  // Its failure counts only if the verdict depends on it.
+  hasChanges.catch(() => undefined);
+  try {
+    const keys = await reader
+      .read(endpoint, { from: end.verified.revision, upTo: last, signal })
+      .catch(async (problem: unknown) => {
+        if (problem instanceof InvalidDatabase)
+          await comparison.arbiter?.ask({ endpoint, end, keys: null, isMalformed: true, signal });
+        throw problem;
+      });
+    if (received) keys.apply(received.changes);
+    const verdict = await judge(end, keys, hasChanges, comparison);
+    if (verdict === 'different') await comparison.arbiter?.ask({ endpoint, end, keys, signal });
+    return { verdict, keys };
+  } finally {
+    link.abort(undefined);
+    link.release();
+  }
 }
 
 /** Tells whether the digests alone show that etcd has another history. */
@@ -164,14 +174,14 @@ export function digestsIn({ verified, ahead }: StoredEnd): Omit<VerifiedPoint, '
 async function judge(
   end: StoredEnd,
   keys: KeyDigests,
-  comparison: Comparison,
+  hasChanges: Promise<boolean>,
+  { endpoint, reader }: Comparison,
 ): Promise<HistoryVerdict> {
-  const { endpoint, reader } = comparison;
   if (keys.revision < end.point.revision || contradicts(keys, end)) return 'different';
   if (continuesRun(reader.runOf(endpoint), end.run)) return 'same';
   if (digestsIn(end).some(({ revision }) => keys.at(revision) === null)) return 'unknown';
   try {
-    if (!(await matchesUnverifiedChanges(end, comparison))) return 'different';
+    if (!(await hasChanges)) return 'different';
   } catch (error) {
     if (error instanceof CompactedError) return 'unknown';
     throw error;

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import type { EtcdEndpoint } from '../../../../../src/adapters/etcd/client/endpoint.ts';
-import { EtcdError } from '../../../../../src/adapters/etcd/client/etcd-error.ts';
+import { CompactedError, EtcdError } from '../../../../../src/adapters/etcd/client/etcd-error.ts';
 import { InvalidDatabase } from '../../../../../src/adapters/etcd/data-dir/bolt-tree.ts';
 import { KeyChanges, KeyDigests } from '../../../../../src/cluster/backup/digests/key-digests.ts';
 import type { ScanDatabase } from '../../../../../src/cluster/backup/digests/scan-database.ts';
@@ -102,6 +102,7 @@ export class ScriptedHistory {
 
   async *#watch(from: number, signal: AbortSignal) {
     yield { revision: this.revision, events: [], isPartial: false };
+    if (from < this.compacted) throw new CompactedError(this.compacted);
     for (let next = from; ; ) {
       while (this.revision < next) await once(this.#changes, 'write', { signal });
       const events = eventsOf(this.writes).filter(({ revision }) => revision >= next);

@@ -215,6 +215,23 @@ test.each([
   expect(await writer.verdict()).toContain(verdict);
 });
 
+test.each([
+  ['a=1', 'verified'],
+  ['a=2', 'differs'],
+])(
+  'S35: a compaction during the read does not hide unverified changes: %s',
+  async (write, verdict) => {
+    const { next } = await backedUp();
+    await (await next(stored)).store('a=1');
+    const writer = await next([...stored, write]);
+    await writer.store('b=1', 'b=2');
+    expect(writer.etcd.snapshots).toBe(1);
+    writer.etcd.compacted = writer.etcd.revision;
+    writer.release();
+    expect(await writer.verdict()).toContain(verdict);
+  },
+);
+
 test('S35: a log is not continued if etcd has compacted the point to compare', async () => {
   const { objects } = await backedUp();
   const etcd = new ScriptedHistory(...reverted, 'later=1');
