@@ -15,6 +15,8 @@ import { UnfinishedReads } from './unfinished-reads.ts';
 
 /** Enough for 8 GiB at 3 MB/s. A stream that stops is noticed much sooner. */
 const readTimeoutMs = 3_600_000;
+/** Enough for a first connection, and a restart of each of seven members. */
+const readsWithoutPause = 8;
 const longestPauseMs = 120_000;
 /** After this long without a read, the pause between reads is reset. */
 const quietMs = 600_000;
@@ -182,16 +184,20 @@ export class DigestReader {
     } finally {
       link.abort(undefined);
       link.release();
-      this.#backOff(startedMs);
+      if (readShare !== null) this.#backOff(startedMs);
       await scan.discard();
     }
   }
 
-  /** Repeated reconnections must not keep etcd streaming, so the pause grows with their cost. */
+  /**
+   * Endless reconnections must not keep etcd streaming, so the pause grows with their cost. It
+   * starts late, because a compaction during it can end the lineage, which costs a snapshot too.
+   */
   #backOff(startedMs: number): void {
     const nowMs = this.#deps.clock.nowMs();
     if (startedMs - this.#notBeforeMs > quietMs) this.#recentReads = 0;
-    this.#notBeforeMs = nowMs + Math.min(longestPauseMs, (nowMs - startedMs) * this.#recentReads);
     this.#recentReads += 1;
+    const factor = Math.max(0, this.#recentReads + 1 - readsWithoutPause);
+    this.#notBeforeMs = nowMs + Math.min(longestPauseMs, (nowMs - startedMs) * factor);
   }
 }

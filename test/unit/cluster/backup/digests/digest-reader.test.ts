@@ -9,24 +9,26 @@ import { ScriptedHistory, scanScripted } from './scripted-history.ts';
 function slowEtcd(probes = {}) {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
   onTestFinished(() => void vi.useRealTimers());
-  const { endpoint } = new ScriptedHistory('a=1');
+  const etcd = new ScriptedHistory('a=1');
+  const { endpoint } = etcd;
   async function* chunks(signal: AbortSignal) {
+    const stream = await endpoint.snapshot({ signal });
     await pause(60_000, clock, signal);
-    yield* (await endpoint.snapshot({ signal })).chunks;
+    yield* stream.chunks;
   }
   const snapshot = async ({ signal }) => ({ totalBytes: 1e6, chunks: chunks(signal) });
   const runOf = () => ({ id: 'first', witnessed: new Set<string>() });
   const reader = new DigestReader({ clock, scan: scanScripted, runOf });
   const wanted = { from: 2, upTo: 2, signal: new AbortController().signal };
+  const start = (overrides = {}) =>
+    reader.read({ ...endpoint, ...probes, snapshot, ...overrides }, wanted).catch((error) => error);
   const read = async (forMs = 200_000, then?: () => void) => {
-    const reading = reader
-      .read({ ...endpoint, ...probes, snapshot }, wanted)
-      .catch((error) => error);
+    const reading = start();
     await vi.advanceTimersByTimeAsync(forMs);
     then?.();
     return reading;
   };
-  return { reader, read };
+  return { etcd, reader, start, read };
 }
 
 test('S19: a read gives way to a defragmentation, with an error that is retried', async () => {
@@ -57,4 +59,31 @@ test('S35: reads that never finish cause a warning, until one does', async () =>
   expect(reader.warning()).not.toBeNull();
   await reading;
   expect(await reader.keepReadingDuring(async () => reader.warning())).toBeNull();
+});
+
+test('S35: after each restart of seven members, the read starts before a compaction', async () => {
+  const { etcd, reader, start } = slowEtcd();
+  const reads = Promise.resolve().then(async () => {
+    for (let restarts = 0; restarts < 7; restarts += 1) {
+      await start();
+      reader.forget();
+    }
+    etcd.put('a=2');
+    setTimeout(() => Object.assign(etcd, { compacted: 3 }), 1_000);
+    return start();
+  });
+  await vi.advanceTimersByTimeAsync(1_800_000);
+  expect((await reads).first).toBe(2);
+});
+
+test('S35: attempts that do not reach etcd delay no later read', async () => {
+  const { etcd, reader, start, read } = slowEtcd();
+  const snapshot = () => Promise.reject(new EtcdError('unavailable', 'refused'));
+  for (let attempt = 0; attempt < 10; attempt += 1) await start({ snapshot });
+  await read(60_000);
+  reader.forget();
+  void start();
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(etcd.snapshots).toBe(2);
+  reader.cancel();
 });

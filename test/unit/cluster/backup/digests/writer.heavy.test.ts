@@ -369,12 +369,12 @@ test('S36: digests are read once at a time, with growing pauses', async () => {
   const clock = { ...systemClock, nowMs: Date.now, setTimeout, clearTimeout };
   const reader = new DigestReader({ clock, scan: scanScripted });
   const read = () => reader.read({ ...endpoint, snapshot }, { from: 4, upTo: 4, signal });
-  await Promise.all([read(), read(), read(), read(), vi.advanceTimersByTimeAsync(60_000)]);
-  expect(startsMs).toEqual([0, 1_000, 3_000, 6_000]);
+  await Promise.all([...Array.from({ length: 10 }, read), vi.advanceTimersByTimeAsync(60_000)]);
+  expect(startsMs.map((ms) => ms / 1_000)).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 9, 12]);
   const stopped = { ...endpoint, snapshot, isStopped: true } as const;
   const reads = [read(), reader.read(stopped, { from: 4, upTo: 4, signal })];
   await Promise.all([...reads, vi.advanceTimersByTimeAsync(60_000)]);
-  expect(startsMs.slice(4), 'a stopped database needs no pause').toEqual([60_000, 61_000]);
+  expect(startsMs.slice(10), 'a stopped database needs no pause').toEqual([60_000, 61_000]);
 });
 
 test.each([
