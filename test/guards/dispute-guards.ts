@@ -352,8 +352,8 @@ export const disputeGuards: readonly Guard[] = [
     find: '!snapshotCase.hasForked &&',
     without: '',
     caughtBy: {
-      file: 'test/simulation/backup-only.test.ts',
-      test: 'damage after the watch has sent the true value',
+      file: 'test/unit/cluster/backup/disputes/snapshot-judge.test.ts',
+      test: 'a second member must confirm the snapshot after a fork',
     },
   },
 ];
