@@ -177,7 +177,9 @@ export function defragmentationPauseMs({ defragmentation }: DefragContext): numb
   // A new leader finds its predecessor still defragmenting itself, and takes over the wait for space.
   if (isSkipping && obstacle?.kind === 'busy' && members.length === 0) return pauses.diskSpaceMs;
   if (obstacle && isTemporary({ members, obstacle })) return pauses.defragmentationRetryMs;
-  const hasHelped = obstacle === undefined && members.length > 0 && members.every(hasReleasedSpace);
-  if (isSkipping && (hasHelped || defragmentation.outcome === undefined)) return pauses.diskSpaceMs;
+  const hasRun = defragmentation?.outcome !== undefined;
+  // A run without members stalled none, because another node had just done the work.
+  const hasHelped = hasRun && obstacle === undefined && members.every(hasReleasedSpace);
+  if (isSkipping && (hasHelped || !hasRun)) return pauses.diskSpaceMs;
   return hasHelped ? pauses.defragmentedMs : pauses.uselessDefragmentationMs;
 }

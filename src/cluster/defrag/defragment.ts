@@ -44,6 +44,11 @@ export interface DefragmentationRequest {
   readonly memberIds: readonly MemberId[];
   /** A member that is expected to be unavailable for longer than this is not defragmented. */
   readonly maxStallMs: number;
+  /**
+   * Skips members that no longer need it. It is asked under the lock, because the lock's previous
+   * holder may have defragmented them. Without it, every member is defragmented.
+   */
+  readonly isDue?: (database: MemberDatabase) => boolean;
   /** Called when each member's defragmentation starts. */
   readonly onBegin?: (database: MemberDatabase) => void;
   readonly onDone?: (database: Defragmented) => void;
@@ -135,7 +140,7 @@ export async function defragment(
 
 type Step = Defragmented | NonNullable<DefragmentationOutcome['obstacle']>;
 
-/** Resolves to null if none of the remaining IDs is still a member. */
+/** Resolves to null if none of the remaining IDs is still a member that needs it. */
 async function defragmentNext(
   remaining: readonly MemberId[],
   request: DefragmentationRequest,
@@ -150,8 +155,15 @@ async function defragmentNext(
   try {
     const observed = await observeVoters({ deps, lock, bounds }, refuseDefragmentationNow);
     if (observed.kind === 'refused') return observed;
-    const voter = observed.voters.find(({ id }) => remaining.includes(id));
-    return voter === undefined ? null : await defragmentVoter(voter, observed, work);
+    const databases = databasesOf(observed, await readDefragStats(deps.endpoint, bounds));
+    for (const voter of observed.voters.filter(({ id }) => remaining.includes(id))) {
+      const database = databases.find(({ memberId }) => memberId === voter.id);
+      if (database === undefined)
+        return refused(`member ${voter.id} does not report its database size`);
+      if (request.isDue?.(database) === false) continue;
+      return await defragmentVoter(voter, database, observed, work);
+    }
+    return null;
   } catch (problem) {
     if (!work.isUnderWay) throw problem;
     return { kind: 'failed', fault: plainErrorOf(problem), wasUnderWay: true };
@@ -170,13 +182,14 @@ interface Work {
   isUnderWay: boolean;
 }
 
-async function defragmentVoter(voter: Voter, observed: MaintenanceView, work: Work): Promise<Step> {
+async function defragmentVoter(
+  voter: Voter,
+  database: MemberDatabase,
+  observed: MaintenanceView,
+  work: Work,
+): Promise<Step> {
   const { order, deps, lock } = work;
   const bounds = stepOptionsOf(deps);
-  const latest = await readDefragStats(deps.endpoint, bounds);
-  const database = databasesOf(observed, latest).find(({ memberId }) => memberId === voter.id);
-  if (database === undefined)
-    return refused(`member ${voter.id} does not report its database size`);
   if (database.expectedMs > order.maxStallMs) return { kind: 'tooLong', database };
   const lowDisk = await refuseOnLowDisk(voter, observed, deps);
   if (lowDisk !== null) return { kind: 'refused', refusal: lowDisk };

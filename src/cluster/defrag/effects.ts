@@ -1,3 +1,4 @@
+import { shouldDefragmentAutomatically } from '../../../machines/defrag/defragmentation.ts';
 import type { NodeDisk } from '../../../machines/defrag/disk-space.ts';
 import { readmitClients } from '../../adapters/etcd/e2d-keys/client-lockout.ts';
 import type { DiskHost } from '../disk/host.ts';
@@ -23,7 +24,11 @@ export function defragEffects(resources: NodeResources<LockHost & Pick<DiskHost,
     weighDefragmentation: (_, signal) =>
       findFragmentedDatabases(resources, disksOf(resources), signal),
     defragment: ({ memberIds, maxStallMs, ...request }, signal) =>
-      defragment(depsOf(request, signal), { memberIds, maxStallMs }),
+      defragment(depsOf(request, signal), {
+        memberIds,
+        maxStallMs,
+        isDue: shouldDefragmentAutomatically,
+      }),
   } satisfies Partial<Effects>;
 }
 

@@ -1,4 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
+import { defragmentationRequest } from '../../../../machines/defrag/decisions.ts';
 import {
   createEndpointPool,
   type EndpointPool,
@@ -6,8 +7,11 @@ import {
 import { EtcdError } from '../../../../src/adapters/etcd/client/etcd-error.ts';
 import { lockKey, pauseKey } from '../../../../src/adapters/etcd/e2d-keys/keys.ts';
 import { defragment, measureDatabases } from '../../../../src/cluster/defrag/defragment.ts';
+import { defragEffects } from '../../../../src/cluster/defrag/effects.ts';
 import {
+  clientOf,
   machineAt,
+  memberIdOf,
   resultOf,
   settledWorld,
   stopAllE2d,
@@ -78,6 +82,32 @@ test('S27: disk space is checked again under the lock', async () => {
     members: [],
     obstacle: { kind: 'refused', refusal: { rule: 'S27' } },
   });
+});
+
+test('S14: an automatic run skips a member that was defragmented since it was measured', async () => {
+  const run = await settledWorld([], { options: { 'defrag-max-stall': 'off' } });
+  const first = machineAt(run.world, 0);
+  const url = first.config.urls.clientAdvertise;
+  await resultOf(run, run.world.etcd.flood('10.0.9.9', url, 500_000_000));
+  await resultOf(run, clientOf(run.world, first).compact(1));
+  const defragmentOn = async (at: number, memberIds: readonly string[]) => {
+    const { resources, driver } = machineAt(run.world, at).e2dProcess!.node;
+    const request = { ...defragmentationRequest(driver.snapshot.context), maxStallMs: 30_000 };
+    const { signal } = new AbortController();
+    const work = defragEffects(resources).defragment({ ...request, memberIds }, signal);
+    const { members, obstacle } = await resultOf(run, work, 10_000);
+    expect(obstacle).toBeUndefined();
+    return members.map(({ memberId }) => memberId);
+  };
+  const [done = '', ...others] = run.world.machines.map(memberIdOf);
+  expect(await defragmentOn(0, [done])).toEqual([done]);
+  expect((await defragmentOn(1, [done, ...others])).toSorted()).toEqual(others.toSorted());
+});
+
+test('an operator can defragment members that have nothing to release', async () => {
+  const { run, begin } = await fragmented();
+  await resultOf(run, begin(), 30_000);
+  expect((await resultOf(run, begin(), 30_000)).members).toHaveLength(3);
 });
 
 describe('S14: no member is defragmented', () => {

@@ -92,7 +92,7 @@ describe('defragmentation backs off', () => {
   const refusal = { rule: 'S14', sentence: 'not now' } as const;
   test.each<[string, DefragmentationOutcome, number]>([
     ['no space was freed', { members: [nothingFreed] }, 3_600_000],
-    ['no member needed it', { members: [] }, 3_600_000],
+    ['no member needed it', { members: [] }, 600_000],
     ['a request timed out', { members: [], obstacle: failed }, 300_000],
     [
       'no space was freed before a timeout',
@@ -111,10 +111,13 @@ describe('defragmentation backs off', () => {
     expect(run.delayOf('defragmentationPause')).toBe(pauseMs);
   });
 
-  test('only briefly if another node held the lock while a member waits for disk space', () => {
+  test.each<[string, DefragmentationOutcome]>([
+    ['held the lock', { members: [], obstacle: { kind: 'busy', holder: 'b' } }],
+    ['did the work', { members: [] }],
+  ])('only briefly if another node %s while a member waits for disk space', (_, outcome) => {
     const waiting = { ...database, memberId: 'mc', name: 'c', blocker: 'Not enough disk space.' };
     const run = fragmented().done('weighDefragmentation', [database, waiting]);
-    run.done('defragment', { members: [], obstacle: { kind: 'busy', holder: 'b' } });
+    run.done('defragment', outcome);
     expect(run.delayOf('defragmentationPause')).toBe(20_000);
   });
 
