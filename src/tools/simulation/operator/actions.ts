@@ -45,6 +45,16 @@ export async function whileStopped(
   }
 }
 
+export function restartWithSize(
+  world: World,
+  nodes: readonly Node[],
+  size: SimulatedMachine['scaledSize'],
+): Promise<void> {
+  return whileStopped(world, nodes, () => {
+    for (const { machine } of nodes) machine.scaledSize = size;
+  });
+}
+
 export function moveDataAside(world: World, nodes: readonly Node[]): Promise<void> {
   return whileStopped(world, nodes, () => {
     for (const node of nodes) discardData(world, node, 'by the operator');

@@ -3,7 +3,13 @@ import { stepBetween } from '../../../../machines/versions/version-conflicts.ts'
 import type { E2dError } from '../../../base/errors/e2d-error.ts';
 import { RefusalWithRemedies } from '../../../cluster/recovery/refusals.ts';
 import type { World } from '../world.ts';
-import { changeGossipKey, moveDataAside, raiseRemovalLimit, replaceMachine } from './actions.ts';
+import {
+  changeGossipKey,
+  moveDataAside,
+  raiseRemovalLimit,
+  replaceMachine,
+  restartWithSize,
+} from './actions.ts';
 import { chooseBackup } from './choose-backup.ts';
 import { RestoreFailed, runE2d } from './commands.ts';
 import { resetNodes } from './reset.ts';
@@ -134,11 +140,9 @@ async function actionSteps(
   }
 }
 
-/** The operator knows that the cluster size is right, and which machines belong to the cluster. */
-function flagSteps(
-  [flag, value]: readonly string[],
-  { node, world }: RemedyContext,
-): readonly Step[] {
+/** The operator knows which sizes the cluster has had, and which machines belong to it. */
+function flagSteps([flag, value]: readonly string[], context: RemedyContext): readonly Step[] {
+  const { node, world } = context;
   const { machine, report } = node;
   if (flag === '--max-removals-per-hour') {
     const take = async () => raiseRemovalLimit(machine, Number(value));
@@ -147,9 +151,20 @@ function flagSteps(
   const unrelatedHosts = report.peers
     .map(({ peerUrl }) => new URL(peerUrl).hostname)
     .filter((host) => world.machines.every(({ address }) => address !== host));
-  if (unrelatedHosts.length === 0) return [];
+  if (unrelatedHosts.length === 0) return flag === '-n' ? sizeSteps(Number(value), context) : [];
   const take = async () => changeGossipKey(world, unrelatedHosts);
   return [{ text: 'restart all nodes with a new gossip key', risk: risks.none, take }];
+}
+
+/** Restarts the nodes that ask for this size together, if the cluster was ever resized to it. */
+function sizeSteps(wanted: number, { nodes, world }: RemedyContext): readonly Step[] {
+  const size = ([3, 5] as const).find((one) => one === wanted && world.requestedSizes.has(one));
+  if (size === undefined) return [];
+  const asksForSize = (remedy: Remedy) =>
+    remedy.kind === 'action' && remedy.flags?.join(' ') === `-n ${size}`;
+  const targets = nodes.filter(({ report }) => report.waitingFor?.remedies?.some(asksForSize));
+  const take = () => restartWithSize(world, targets, size);
+  return [{ text: `restart ${namesOf(targets)} with -n ${size}`, risk: risks.none, take }];
 }
 
 /** Starts e2d where it is stopped. A lost machine is replaced only if no command helps. */
