@@ -190,6 +190,8 @@ export function askAboutEtcdWithoutGossip(
     rule: 'S7',
     reason: say`${situation}, but etcd answered at ${unheard.join(', ')}, where gossip finds no peer. Likely causes: ${{ action: 'gossip-obstacles' }}`,
     ...advise(
+      // S16: etcd outlives its e2d, and then nothing gossips there.
+      takeAction('start-members', words`If e2d is not running on that ${machine}, start it.`),
       takeAction(
         'repair-network',
         words`Open the gossip port (UDP and TCP) between all nodes. ${{ action: 'match-gossip-keys' }}.`,

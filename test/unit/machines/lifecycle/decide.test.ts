@@ -1033,6 +1033,12 @@ test.each([
   expect(decision.remedies.flatMap(({ args }) => args?.join(' ') ?? [])).toEqual(commands);
 });
 
+test('S28: new nodes that find an etcd without gossip ask to start its e2d', () => {
+  const decision = decide(lifecycleFacts({ peers: newPeers, unheard: ['http://x:2379'] }));
+  expect(decision).toMatchObject({ kind: 'ask', rule: 'S7' });
+  expect(decision.remedies).toContainEqual(expect.objectContaining({ action: 'start-members' }));
+});
+
 test('a new node names the member that has its address, instead of only asking to start it', () => {
   const unreachable = { liveness: 'failed', status: 'running', data: 'readable' } as const;
   const { peerUrl } = lifecycleFacts({}).identity;
