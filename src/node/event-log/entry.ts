@@ -9,7 +9,7 @@ import { formatName, formatVersion } from './line-syntax.ts';
  */
 
 /** Increases with each release that adds to `intended-changes.ts` or `allowances.ts`. */
-export const decisionRevision = 5;
+export const decisionRevision = 6;
 
 const stateValue: z.ZodType<StateValue> = z.lazy(() =>
   z.union([z.string(), z.record(z.string(), stateValue)]),

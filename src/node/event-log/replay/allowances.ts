@@ -70,6 +70,12 @@ const changes: readonly (Allowances & { readonly revision: number })[] = [
     fields: [{ src: 'launchEtcd', path: 'input.launch.isDisputed' }],
     timers: [],
   },
+  {
+    revision: 6,
+    fields: [],
+    // A defragmentation that another node was doing, or had just done, is followed by a shorter pause.
+    timers: [20_000, 600_000].map((delayMs) => ({ id: 'defragmentationPause', delayMs })),
+  },
 ];
 
 export function allowancesFor(decisionRevision: number): Allowances {

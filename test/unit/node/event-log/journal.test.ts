@@ -20,7 +20,7 @@ describe('a segment', () => {
     expect(JSON.parse((await recording.lines())[0] ?? '')).toEqual({
       format: 'e2d-events',
       version: 2,
-      decisionRevision: 5,
+      decisionRevision: 6,
       run: 'nonce-a',
       segment: 1,
       node: 'asked',

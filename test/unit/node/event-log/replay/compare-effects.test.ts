@@ -101,3 +101,9 @@ test('only an older log may skip the initial check, and only at a planned restar
   };
   expect([differs('S14', 3), differs('S14', 4), differs('S9', 3)]).toEqual([false, true, true]);
 });
+
+test.each([20_000, 600_000])('a log of 0.6.0 may have rested longer than %i ms', (delayMs) => {
+  const [then, now] = [3_600_000, delayMs].map((ms) => [timer('defragmentationPause', ms)]);
+  expect(compareEffects(then, now, running, allowancesFor(5))).toBeNull();
+  expect(compareEffects(then, now, running, current)).toMatchObject({ field: 'delayMs' });
+});
