@@ -27,7 +27,7 @@ export function snapshotsOfCluster(
     .flatMap(({ snapshots }) => snapshots);
 }
 
-function isOpen(entry: SnapshotEntry): boolean {
+export function isOpen(entry: SnapshotEntry): boolean {
   return isE2dEntry(entry) && entry.record.contradiction?.isDisputed === true && !entry.isSettled;
 }
 

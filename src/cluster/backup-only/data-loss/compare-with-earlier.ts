@@ -4,6 +4,7 @@ import {
   lastActiveMs,
 } from '../../../../machines/backup/graph/external-lineages.ts';
 import { latestHistoryOf } from '../../../../machines/backup/graph/graph.ts';
+import { isOpen } from '../../../../machines/backup/graph/open-dispute.ts';
 import { lostBefore } from '../../../../machines/backup/graph/open-loss.ts';
 import { showsRestore } from '../../../../machines/backup/graph/timeline.ts';
 import type { RestorePlan } from '../../../../machines/backup/planner/types.ts';
@@ -135,9 +136,8 @@ async function compareWith(
   const lost = lostClusters(evidence);
   // A second writer's lineage can differ without a revert: it is newer, or follows a damaged member.
   const isNewer = lastRevision > record.revision && last.backedUpAtMs >= takenAtMs(entry);
-  const isDisputed = newest.record.contradiction?.isDisputed === true;
   const isExplained =
-    atStart === undefined && (isDisputed || (isNewer && !evidence.hasOtherDigest));
+    atStart === undefined && (isOpen(newest) || (isNewer && !evidence.hasOtherDigest));
   const followsRestore = hasOtherKeys(evidence) && !isExplained;
   return {
     succession: { ...withLost(lost), ...(followsRestore && { followsRestore }) },

@@ -1,8 +1,9 @@
-import { readdir, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { nameOfCoverageRecord } from '../../../../../machines/backup/coverage-records.ts';
 import type { E2dEntry } from '../../../../../machines/backup/snapshot-order.ts';
+import { settledDisputeKey } from '../../../../../machines/backup/verdict-records.ts';
 import { readLineage } from '../../../../../src/cluster/backup/digests/compare-history.ts';
 import { openSnapshots } from '../../../../../src/cluster/backup/open-snapshots.ts';
 import { compareWithEarlier } from '../../../../../src/cluster/backup-only/data-loss/compare-with-earlier.ts';
@@ -87,32 +88,40 @@ test("S40: a second writer's unverified changes do not hide a loss", async ({ si
   expect(succession.dataLoss?.lost).toMatchObject([{ lineage: 'oak', keys: 58 }]);
 });
 
+const contradiction = {
+  snapshotId: taken(-60, 'ash', 50).id,
+  hasMajority: true,
+  isRevert: false,
+  isDisputed: true,
+};
+
 test.for([
-  ['stored after the snapshot began show no revert', 10, undefined],
-  ['stored before the snapshot began show a revert', 60, true],
-] as const)(
-  "a second writer's later changes that were %s",
-  async ([, at, expected], { signal }) => {
-    const overwrites = Object.fromEntries(
-      [2, 3, 4].map((created) => [
-        20 + created,
-        { ...putAt(created), value: Buffer.from('later') },
-      ]),
-    );
-    const snapshots = await open(await storeOf([taken(0, 'oak', 100, ofCluster(1)), overwrites]));
-    const { succession } = await compareWithEarlier(
-      { entry: entryOf(taken(at, 'new', 100, ofCluster(2))), keys: null, mayBeDamaged: false },
-      {
-        snapshots,
-        signal,
-        onDownload: () => undefined,
-        onUnreadable: (error) => expect.unreachable(String(error)),
-        async readVersions(_entry, _bounds, visit) {
-          for (let revision = 2; revision <= 100; revision++) visit(revision, putAt(revision));
-        },
+  ['were stored after the snapshot began show no revert', { at: 10 }, undefined],
+  ['were stored before the snapshot began show a revert', { at: 60 }, true],
+  ['are disputed show no revert', { at: 60, dispute: 'open' }, undefined],
+  ['were accepted after a dispute show a revert', { at: 60, dispute: 'settled' }, true],
+] as const)("a second writer's later changes that %s", async ([, given, expected], { signal }) => {
+  const overwrites = Object.fromEntries(
+    [2, 3, 4].map((created) => [20 + created, { ...putAt(created), value: Buffer.from('later') }]),
+  );
+  const other = taken(0, 'oak', 100, { ...ofCluster(1), ...(given.dispute && { contradiction }) });
+  const store = await storeOf([other, overwrites]);
+  const marker = join(store, settledDisputeKey(contradiction.snapshotId));
+  await mkdir(dirname(marker), { recursive: true });
+  if (given.dispute === 'settled') await writeFile(marker, '{}');
+  const entry = entryOf(taken(given.at, 'new', 100, ofCluster(2)));
+  const { succession } = await compareWithEarlier(
+    { entry, keys: null, mayBeDamaged: false },
+    {
+      snapshots: await open(store),
+      signal,
+      onDownload: () => undefined,
+      onUnreadable: (error) => expect.unreachable(String(error)),
+      async readVersions(_entry, _bounds, visit) {
+        for (let revision = 2; revision <= 100; revision++) visit(revision, putAt(revision));
       },
-    );
-    expect(succession.dataLoss).toBeUndefined();
-    expect(succession.followsRestore).toBe(expected);
-  },
-);
+    },
+  );
+  expect(succession.dataLoss).toBeUndefined();
+  expect(succession.followsRestore).toBe(expected);
+});
