@@ -137,9 +137,11 @@ export async function compareWithEnd(
   );
   const link = linkedTo(signal);
   // This starts first, because etcd may compact these changes during a long read.
-  const hasChanges = matchesUnverifiedChanges(end, { ...comparison, signal: link.signal });
+  const hasChanges = continuesRun(reader.runOf(endpoint), end.run)
+    ? undefined
+    : matchesUnverifiedChanges(end, { ...comparison, signal: link.signal });
   // Its failure counts only if the verdict depends on it.
-  hasChanges.catch(() => undefined);
+  hasChanges?.catch(() => undefined);
   try {
     const keys = await reader
       .read(endpoint, { from: end.verified.revision, upTo: last, signal })
@@ -174,14 +176,15 @@ export function digestsIn({ verified, ahead }: StoredEnd): Omit<VerifiedPoint, '
 async function judge(
   end: StoredEnd,
   keys: KeyDigests,
-  hasChanges: Promise<boolean>,
-  { endpoint, reader }: Comparison,
+  hasChanges: Promise<boolean> | undefined,
+  comparison: Comparison,
 ): Promise<HistoryVerdict> {
+  const { endpoint, reader } = comparison;
   if (keys.revision < end.point.revision || contradicts(keys, end)) return 'different';
   if (continuesRun(reader.runOf(endpoint), end.run)) return 'same';
   if (digestsIn(end).some(({ revision }) => keys.at(revision) === null)) return 'unknown';
   try {
-    if (!(await hasChanges)) return 'different';
+    if (!(await (hasChanges ?? matchesUnverifiedChanges(end, comparison)))) return 'different';
   } catch (error) {
     if (error instanceof CompactedError) return 'unknown';
     throw error;
