@@ -112,18 +112,16 @@ export function lineagesEndedBefore(
   const own = all.find(({ name }) => name === lineage);
   if (own === undefined) return ownAncestorsOf(entries, lineage);
   return lineagesOfCluster(own, all, logs)
-    .filter((other) => other !== own && endedByMs(other, own, logs) < takenAtMs(snapshot))
+    .filter((other) => other !== own && mayRunUntilMs(other, own, logs) < takenAtMs(snapshot))
     .sort((a, b) => byTime(a.newest, b.newest))
     .map(({ name }) => name);
 }
 
-/**
- * A second writer may store nothing between its snapshots. So a lineage that has run alongside
- * `own` has ended only once it has missed two of them.
- */
-function endedByMs(other: ExternalLineage, own: ExternalLineage, logs: ListedLogs): number {
+const silentWriterMs = 24 * 3_600_000;
+
+/** A second writer without a change log stores nothing between its snapshots, but may still run. */
+function mayRunUntilMs(other: ExternalLineage, own: ExternalLineage, logs: ListedLogs): number {
   const lastMs = lastActiveMs(other, logs);
-  const [, previous = other.newest] = other.snapshots;
-  const paceMs = Math.max(0, takenAtMs(other.newest) - takenAtMs(previous));
-  return lastMs > own.sinceMs ? lastMs + 2 * paceMs : lastMs;
+  const isSilentWriter = lastMs > own.sinceMs && lastMs === takenAtMs(other.newest);
+  return isSilentWriter ? lastMs + silentWriterMs : lastMs;
 }

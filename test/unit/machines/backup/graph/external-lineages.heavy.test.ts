@@ -308,14 +308,13 @@ describe('retention', () => {
 
   test.each([
     ['spares a second writer between its snapshots', 100, []],
-    ['prunes a second writer that has missed two snapshots', 150, ['l2', 'l3']],
+    ['prunes a second writer that has been silent for a day', 86_500, ['l2']],
   ])('S6: %s', async (_, last, pruned) => {
     const store = new BackupFixture();
-    const ids = [(await snapshotIn(store, 'l4', 10)).id];
-    for (const revision of [60, 90]) ids.push((await snapshotIn(store, 'other', revision)).id);
-    ids.push((await snapshotIn(store, 'l4', last + 1)).id);
+    const ids = [(await snapshotIn(store, 'l3', 10)).id, (await snapshotIn(store, 'l2', 60)).id];
+    ids.push((await snapshotIn(store, 'l3', last)).id);
     const removed = await prune(store, ids, { nowMs: second(last + 500) });
-    expect(removed.filter((name) => name !== 'l1').sort()).toEqual(pruned);
+    expect(removed.filter((name) => name !== 'l1')).toEqual(pruned);
   });
 
   test('S6: spares a copy that still runs', async () => {
