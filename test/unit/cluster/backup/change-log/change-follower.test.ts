@@ -127,7 +127,8 @@ test.each<[string, WatchResponse[][], object]>([
       [watchResponse([]), watchResponse([11, 12])],
       [watchResponse([]), watchResponse([13])],
     ],
-    { asked: [11, 13], segments: ['11-12', '13-13'], ended: [null, null] },
+    // The last watch is the comparison's, which reads the unverified changes again.
+    { asked: [11, 13, 11], segments: ['11-12', '13-13'], ended: [null, null] },
   ],
   [
     'S26: ends a segment on each side of a step of the clock',
