@@ -1,11 +1,9 @@
 import { observerDescriptions } from '../../../machines/effects.ts';
 import type {
   InspectedActor,
-  InspectedDecision,
   InspectReport,
   RecordingReport,
 } from '../../../machines/inspect-report.ts';
-import { decidedTo } from '../../../machines/node/current-decision.ts';
 import { releasedId } from '../../../machines/renamed-states.ts';
 import { actorEndOf } from '../../../machines/runtime/actor-end.ts';
 import { ownReasonOf, type Reason } from '../../../machines/runtime/reason.ts';
@@ -15,8 +13,9 @@ import type { Clock } from '../../base/clock/clock.ts';
 import type { DriverEntry } from '../../cluster/shared/effects.ts';
 import { ownChartHash } from '../chart-hash.ts';
 import type { PendingTimer } from '../driver/driver.ts';
+import { currentDecisionOf } from './current-decision.ts';
 import { InspectCharts } from './inspect-charts.ts';
-import { InspectSteps, inspectedDecision, type StepBounds } from './inspect-steps.ts';
+import { InspectSteps, type StepBounds } from './inspect-steps.ts';
 import { StateSince } from './state-since.ts';
 
 /** The inputs of a report besides the steps. */
@@ -133,14 +132,4 @@ export class Inspection {
       reason,
     }));
   }
-}
-
-/** The reason for a restore says what will be discarded, which misleads once it is over. */
-export function currentDecisionOf(snapshot: NodeSnapshot): InspectedDecision | null {
-  const { context } = snapshot;
-  if (context.decision === null) return null;
-  const decision = inspectedDecision(context.decision);
-  const hasRestored =
-    decidedTo(context, 'restore-from-snapshot') && snapshot.matches({ active: 'running' });
-  return hasRestored ? { ...decision, reason: 'the restore has finished on this node' } : decision;
 }

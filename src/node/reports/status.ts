@@ -86,10 +86,10 @@ import {
   ownCrashWarnings,
   slowDiskWait,
 } from './causes.ts';
+import { currentDecisionOf } from './current-decision.ts';
 import { degradedMemberWarnings, otherPeerUrlWarning } from './degraded-members.ts';
 import { foreignNodesWarning } from './foreign-nodes-warning.ts';
 import { failsHandshake } from './health.ts';
-import { currentDecisionOf } from './inspect.ts';
 import { describeNextStep, isStuck, type NextStepInputs } from './next-step.ts';
 import { pauseReport } from './pause.ts';
 import { rivalWarning, unmanagedSuccessorWait } from './rival-warning.ts';

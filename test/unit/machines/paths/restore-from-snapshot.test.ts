@@ -5,7 +5,7 @@ import { type PlanStep, planStep, proposalOf } from '../../../../machines/lifecy
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import type { NodeEvent } from '../../../../machines/node/events.ts';
 import type { NodeSettings } from '../../../../machines/node/settings.ts';
-import { currentDecisionOf } from '../../../../src/node/reports/inspect.ts';
+import { currentDecisionOf } from '../../../../src/node/reports/current-decision.ts';
 import { statusReport } from '../../../../src/node/reports/status.ts';
 import { waitingFor } from '../../../../src/node/reports/waiting-for.ts';
 import { acknowledgedRollbackRun, plan as boundPlan } from '../../../support/bound-to-go-back.ts';
