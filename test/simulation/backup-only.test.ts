@@ -135,7 +135,7 @@ test('another cluster at other endpoints prunes nothing of the original', async 
   await passing(faults, { keepMs: 20_000, snapshotEveryMs: 30_000, verifyIntervalMs: 20_000 });
 });
 
-test('without continuous backup, an idle clone can go unnoticed', async () => {
+test('S6: without continuous backup, an idle clone keeps its last snapshot', async () => {
   const settings = {
     delayMs: null,
     snapshotEveryMs: 30_000,
@@ -145,7 +145,7 @@ test('without continuous backup, an idle clone can go unnoticed', async () => {
   };
   const faults = [fault('clone', 40, 130, 0.1)];
   const result = await runBackupScenario({ seed: 1, backup: { ...usual, ...settings }, faults });
-  expect([result.violations, result.knownRisks]).toEqual([[], ['unnoticed-clone']]);
+  expect([result.violations, result.knownRisks]).toEqual([[], []]);
 });
 
 test('S6: an idle clone whose snapshots have expired does not prune its restored original', async () => {
