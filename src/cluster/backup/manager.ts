@@ -17,6 +17,7 @@ import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts
 import type { NodeContext } from '../../../machines/context.ts';
 import type { BootstrapPlan, Member, PinnedSnapshot } from '../../../machines/facts.ts';
 import type { ClusterAffiliation } from '../../../machines/lifecycle/foreign-nodes.ts';
+import { ownStatus } from '../../../machines/local-member/status.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { StoreAges } from '../../../machines/status-report.ts';
 import { type StatusWarning, warningsOfKind } from '../../../machines/status-warning.ts';
@@ -220,7 +221,9 @@ export class StoreManager implements SnapshotManager {
   /** The part of `noteStep` that affects decisions: the writer's snapshot must stay usable. */
   expectLastSnapshot(snapshot: NodeSnapshot): void {
     const { last } = snapshot.context.backup;
-    this.#watch.expectSnapshot(last && snapshotState(snapshot) !== 'idle' ? last.id : null);
+    const id = last && snapshotState(snapshot) !== 'idle' ? last.id : null;
+    const source = this.#members.hasStandIn ? null : ownStatus(snapshot.context);
+    this.#watch.expectSnapshot(id, source?.version);
   }
 
   statusInputs(context: NodeContext): BackupInputs & { readonly storeAges: StoreAges } {

@@ -23,7 +23,7 @@ import type { ContinuityWatch } from './change-log/continuity-watch.ts';
 import type { ListedVerification } from './change-log/listed-proofs.ts';
 import { proofOfSnapshot } from './digests/stored-proofs.ts';
 import type { Listing } from './listing/read-catalogue.ts';
-import { snapshotLoss } from './listing/snapshot-loss.ts';
+import { type ExpectedSnapshot, snapshotLoss } from './listing/snapshot-loss.ts';
 import type { OpenSnapshots, StoreView } from './open-snapshots.ts';
 import {
   failedRestoreTestWarning,
@@ -156,7 +156,7 @@ export class StoreWatch {
   /** As of the last read. Null while there is no snapshot. */
   #untestedMs: number | null = null;
   #isTestLate = false;
-  #expectedId: string | null = null;
+  #expected: ExpectedSnapshot | null = null;
   #missingId: string | null = null;
   #recordReadMs: number;
 
@@ -193,8 +193,8 @@ export class StoreWatch {
   }
 
   /** Names the stored snapshot on which the backup that this node writes depends, if any. */
-  expectSnapshot(id: string | null): void {
-    this.#expectedId = id;
+  expectSnapshot(id: string | null, etcdVersion?: string): void {
+    this.#expected = id === null ? null : { id, etcdVersion };
   }
 
   warnings(): readonly StatusWarning[] {
@@ -292,7 +292,8 @@ export class StoreWatch {
     const { clock, config } = this.#deps;
     const startedMs = clock.nowMs();
     // Read this before the listing, which may not show a snapshot that is stored meanwhile.
-    const expectedId = this.#expectedId;
+    const expected = this.#expected;
+    const expectedId = expected?.id ?? null;
     this.#isListingStale = false;
     const store = await this.#store.open();
     const { catalogue, keys } = store;
@@ -304,9 +305,9 @@ export class StoreWatch {
     const latest = await catalogue.list({ signal, isLatestEnough: true });
     // After a wrong clock, only a full listing shows a new snapshot that sorts among the old ones.
     const isSuspected =
-      expectedId !== this.#missingId && snapshotLoss(expectedId, latest, keys) !== null;
+      expectedId !== this.#missingId && snapshotLoss(expected, latest, keys) !== null;
     const listing = isSuspected ? await catalogue.list({ signal }) : latest;
-    this.#noteMissing(expectedId, snapshotLoss(expectedId, listing, keys));
+    this.#noteMissing(expectedId, snapshotLoss(expected, listing, keys));
     const { entries, unknown } = listing;
     const lineage = await this.#deps.lineage();
     if (lineage === null) return;
@@ -348,7 +349,7 @@ export class StoreWatch {
 
   #noteMissing(id: string | null, loss: string | null): void {
     // Retention may remove a snapshot as soon as it has a successor.
-    const missingId = loss !== null && id === this.#expectedId ? id : null;
+    const missingId = loss !== null && id === this.#expected?.id ? id : null;
     if (missingId !== null && missingId !== this.#missingId) {
       this.#deps.onProblem(`Snapshot ${id} ${loss}. e2d will replace it.`);
     }

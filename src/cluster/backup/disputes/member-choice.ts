@@ -22,6 +22,11 @@ export class MemberChoice {
     this.#arbiter = arbiter;
   }
 
+  /** True while the backup is read from another member than `own`. */
+  get hasStandIn(): boolean {
+    return this.#standIn !== null;
+  }
+
   take(
     request: SnapshotRequest,
     signal: AbortSignal,

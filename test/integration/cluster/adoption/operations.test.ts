@@ -47,9 +47,18 @@ test.for([
   ['upgraded', etcd35, etcd36],
   ['downgraded', etcd36, etcd35],
 ] as const)('an adopted etcd is %s', async ([, from, to]) => {
-  const { node } = await startAdoptedCluster(from);
+  const { shelf, remove } = fileTestStore(['--backup-delay', '1s', '--snapshot-interval', '1h']);
+  onTestFinished(remove);
+  const { cluster, node } = await startAdoptedCluster(from, { flags: shelf.flags });
+  await shelf.hasSnapshot(1, { cluster });
   await expectSuccess(node, 'cluster', 'set', '--etcd-version', to, '--yes', '--wait');
   await expectServes(node, to);
+  // The older etcd can restore only its own snapshots.
+  await waitUntil(async () => [to, etcd35].includes((await shelf.snapshots())[0]?.etcdVersion), {
+    what: `etcd ${to} can restore the newest snapshot`,
+    withinMs: 90_000,
+    explain: () => cluster.explain(),
+  });
 });
 
 test('an adopted etcd is defragmented, and restarted by the next e2d', async () => {

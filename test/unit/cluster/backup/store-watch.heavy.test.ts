@@ -101,8 +101,11 @@ test('S24: reports the expected snapshot as missing, but only after a successful
 
 const intact = buildEntry({ revision: 200 });
 const withOtherKey = { ...intact, record: { ...intact.record, encryptionKeyId: 'other' } };
+const writtenBy = (etcdVersion) => ({ ...intact, record: { ...intact.record, etcdVersion } });
 
 test.each([
+  ['is from a later minor version', { entries: [writtenBy('3.7.0')] }, intact.id],
+  ['is from a later patch release', { entries: [writtenBy('3.6.99')] }, null],
   ['is truncated', { entries: [{ ...intact, storedBytes: 1 }] }, intact.id],
   ['names another key', { entries: [withOtherKey] }, intact.id],
   ['has a broken record', { unknown: [{ id: intact.id, isBroken: true }] }, intact.id],
@@ -133,7 +136,7 @@ test.each([
     { open: async () => ({ catalogue, keys: [] }), remember: async () => undefined },
   );
   onTestFinished(() => watch.stop());
-  watch.expectSnapshot(intact.id);
+  watch.expectSnapshot(intact.id, '3.6.0');
   watch.readOften(true);
   watch.begin();
   await expect.poll(() => rereads, { timeout: 30_000 }).toBeGreaterThan(1);
