@@ -75,7 +75,7 @@ async function advanceMigration(world: World, endpoint: EtcdEndpoint): Promise<b
   return step === null && laggingNonMember === undefined;
 }
 
-/** Stops e2d and its etcd, and restarts them with new options. */
+/** Kills e2d and its etcd, which is harsher than a planned stop, and starts them with new options. */
 function restart(machine: SimulatedMachine, step: TlsStep): void {
   const start = machine.powerOff();
   machine.tlsStep = step;

@@ -2,6 +2,7 @@ import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import type { ClusterId } from '../../../../machines/facts.ts';
 import { lineageDirectory } from '../../../cluster/backup/change-log/segments/change-log-layout.ts';
 import { dataKey } from '../../../cluster/backup/listing/layout.ts';
+import { snapshotState } from '../../../cluster/backup/reports/snapshot-status.ts';
 import type { DriverEntry } from '../../../cluster/shared/effects.ts';
 import type { AcknowledgedWrite } from '../etcd/events.ts';
 import type { WorldEvent } from '../events.ts';
@@ -35,6 +36,8 @@ export class BackupLifetimeChecker implements Checker {
   readonly #stopped = new Map<string, ClusterId>();
   /** When each process got its request to stop. */
   readonly #stopping = new WeakMap<SimulatedE2dProcess, number>();
+  /** The processes that are taking a snapshot, and have no earlier one to continue from. */
+  readonly #takingFirst = new Set<SimulatedE2dProcess>();
 
   constructor(world: () => World) {
     this.#world = world;
@@ -42,6 +45,9 @@ export class BackupLifetimeChecker implements Checker {
 
   stepped(e2dProcess: SimulatedE2dProcess, { event, snapshot }: DriverEntry): void {
     const { time } = this.#world();
+    if (snapshot.context.backup.last === null && snapshotState(snapshot) === 'taking') {
+      this.#takingFirst.add(e2dProcess);
+    } else this.#takingFirst.delete(e2dProcess);
     if (event.type === 'operator.stop.requested') {
       const { identity, hasServed, pid } = snapshot.context;
       const isMember = identity.plan === null || identity.plan.stage === 'launched';
@@ -70,6 +76,12 @@ export class BackupLifetimeChecker implements Checker {
     const backoffMs = recoveryFactor * (nowMs - (this.#storeFailsSinceMs ?? nowMs));
     if (store.isFaulty || machines.some((one) => isDisturbed(world, one))) {
       this.#calmSinceMs = Math.max(this.#calmSinceMs, nowMs + backoffMs);
+    }
+    for (const e2dProcess of this.#takingFirst) {
+      if (e2dProcess.machine.e2dProcess === e2dProcess) continue;
+      // It was killed, so the next node has to start the snapshot again.
+      this.#takingFirst.delete(e2dProcess);
+      this.#calmSinceMs = Math.max(this.#calmSinceMs, nowMs);
     }
     for (const { name, etcd, disk } of machines) {
       if (etcd?.isRunning && disk.data?.clusterId === this.#stopped.get(name)) {
