@@ -26,14 +26,15 @@ export function restorableSources(world: World): readonly RestoreSource[] {
   return [...disks, ...backups(world)].filter(({ writes }) => writes.size > 0);
 }
 
-function backups({ store, clusterIds, rollBackCount }: World): readonly RestoreSource[] {
+function backups({ store, clusterIds, rollBackCount, damage }: World): readonly RestoreSource[] {
   if (store === null) return [];
   const ownSnapshots = intactSnapshots(store).filter((one) =>
     clusterIds.includes(one.keyspace.clusterId),
   );
   return ownSnapshots.map((snapshot) => {
-    // After all disks were rolled back, two change logs can hold different writes at one revision.
-    const logs = rollBackCount > 0 ? [snapshot] : readableLogs(store, snapshot.record.lineage);
+    // After a revert or skipped writes, two change logs can hold different writes at one revision.
+    const isForked = rollBackCount > 0 || damage.missingRevisions(snapshot.keyspace.clusterId) > 0;
+    const logs = isForked ? [snapshot] : readableLogs(store, snapshot.record.lineage);
     const changes = intactChanges(store, joinableLogs(store, snapshot, logs));
     const writes = new Set(snapshot.keyspace.writes);
     for (let revision = snapshot.keyspace.revision + 1; changes.has(revision); revision += 1) {
