@@ -91,8 +91,8 @@ export class AcknowledgedWrites implements Checker {
     // A recovered log can end with uncommitted entries. The other members may have given the same
     // revisions to other writes, before the recovery or after it.
     const committed = this.#committedRevisions.get(successor.sha256) ?? successor.revision;
-    const isLater = ({ revision, atMs }: AcknowledgedWrite) =>
-      Number(revision) > committed || atMs > origin.atMs;
+    const isLater = ({ revision, atMs, isAfterSkippedWrites = false }: AcknowledgedWrite) =>
+      Number(revision) > committed || atMs > origin.atMs || isAfterSkippedWrites;
     const kept = new Set(successor.writes);
     // A cluster that is lost just after a roll-back may have stored only the undone history.
     // That excuses the loss of later writes, except those that a snapshot already held.

@@ -9,6 +9,8 @@ import type { SimulatedProcess } from './process.ts';
 import type { Answer, RequestHandler, RequestOptions } from './requests.ts';
 import { type EtcdWorld, hostOf } from './world.ts';
 
+type Answerer = Pick<AcknowledgedWrite, 'clusterId' | 'isAfterSkippedWrites'>;
+
 /** A listening etcd process. `member` and `group` are null until it has started up. */
 export interface Listener {
   readonly process: SimulatedProcess;
@@ -155,27 +157,32 @@ class Call<T> {
     this.#sendReply(0, refused);
   }
 
-  #onAnswer({ clusterId }: RaftMember, answer: Answer<T> | EtcdError): void {
+  #onAnswer({ clusterId, machine }: RaftMember, answer: Answer<T> | EtcdError): void {
     this.#removeExitListener();
-    this.#sendReply(answer instanceof EtcdError ? 0 : (answer.laterMs ?? 0), answer, clusterId);
+    const by = { clusterId, ...(machine.hasSkippedWrites && { isAfterSkippedWrites: true }) };
+    this.#sendReply(answer instanceof EtcdError ? 0 : (answer.laterMs ?? 0), answer, by);
   }
 
-  #sendReply(afterMs: number, answer: Answer<T> | EtcdError, clusterId = ''): void {
+  #sendReply(
+    afterMs: number,
+    answer: Answer<T> | EtcdError,
+    by: Answerer = { clusterId: '' },
+  ): void {
     if (this.#isFinished) return;
     const { world, fromHost, host } = this.#input;
     this.#scheduleStep(afterMs + world.latencyMs(host, fromHost), () => {
       if (!world.reaches(host, fromHost)) return void this.#loseMessage();
-      this.#acknowledge(answer, clusterId);
+      this.#acknowledge(answer, by);
       this.#finish(answer);
     });
   }
 
-  #acknowledge(answer: Answer<T> | EtcdError, clusterId: string): void {
+  #acknowledge(answer: Answer<T> | EtcdError, by: Answerer): void {
     if (answer instanceof EtcdError || !answer.written?.length) return;
     const { world, onAcknowledged } = this.#input;
     const revision = String(answer.revision ?? 0);
     const atMs = world.clock.nowMs();
-    onAcknowledged(answer.written.map((write) => ({ clusterId, revision, ...write, atMs })));
+    onAcknowledged(answer.written.map((write) => ({ ...by, revision, ...write, atMs })));
   }
 
   #finish(outcome: Answer<T> | EtcdError): void {

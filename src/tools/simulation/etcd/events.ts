@@ -29,4 +29,9 @@ export interface AcknowledgedWrite {
   /** Identifies the write. Null if the key was deleted, or if its values repeat. */
   readonly value: string | null;
   readonly atMs: number;
+  /**
+   * The member that answered had skipped writes. On the others, this write has a later revision,
+   * or its transaction failed.
+   */
+  readonly isAfterSkippedWrites?: boolean;
 }
