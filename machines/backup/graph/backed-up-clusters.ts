@@ -123,5 +123,7 @@ const silentWriterMs = 24 * 3_600_000;
 function mayRunUntilMs(other: ExternalLineage, own: ExternalLineage, logs: ListedLogs): number {
   const lastMs = lastActiveMs(other, logs);
   const isSilentWriter = lastMs > own.sinceMs && lastMs === takenAtMs(other.newest);
-  return isSilentWriter ? lastMs + silentWriterMs : lastMs;
+  const [, previous = other.newest] = other.snapshots;
+  const intervalMs = lastMs - takenAtMs(previous);
+  return isSilentWriter ? lastMs + Math.max(silentWriterMs, 2 * intervalMs) : lastMs;
 }

@@ -317,6 +317,15 @@ describe('retention', () => {
     expect(removed.filter((name) => name !== 'l1')).toEqual(pruned);
   });
 
+  test('S6: spares a second writer whose snapshots are more than a day apart', async () => {
+    const store = new BackupFixture();
+    const ids = [(await snapshotIn(store, 'l4', 10)).id];
+    for (const at of [60, 100_060]) ids.push((await snapshotIn(store, 'other', at)).id);
+    ids.push((await snapshotIn(store, 'l4', 190_000)).id);
+    await prune(store, ids, { nowMs: second(190_500) });
+    expect((await store.reader()).listing.entries.map(({ id }) => id)).toContain(ids[2]);
+  });
+
   test('S6: spares a copy that still runs', async () => {
     expect(await prunedBy({}, [1, 110], ...later)).not.toContain('l1');
   });
