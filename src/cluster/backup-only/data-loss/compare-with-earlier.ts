@@ -137,7 +137,8 @@ async function compareWith(
   // A second writer's lineage can differ without a revert: it is newer, or follows a damaged member.
   const isNewer = lastRevision > record.revision && last.backedUpAtMs >= takenAtMs(entry);
   const isExplained =
-    atStart === undefined && (isOpen(newest) || (isNewer && !evidence.hasOtherDigest));
+    atStart === undefined &&
+    (earlier.snapshots.some(isOpen) || (isNewer && !evidence.hasOtherDigest));
   const followsRestore = hasOtherKeys(evidence) && !isExplained;
   return {
     succession: { ...withLost(lost), ...(followsRestore && { followsRestore }) },

@@ -99,13 +99,17 @@ test.for([
   ['were stored after the snapshot began show no revert', { at: 10 }, undefined],
   ['were stored before the snapshot began show a revert', { at: 60 }, true],
   ['are disputed show no revert', { at: 60, dispute: 'open' }, undefined],
+  ['are disputed in an earlier snapshot show no revert', { at: 60, dispute: 'earlier' }, undefined],
   ['were accepted after a dispute show a revert', { at: 60, dispute: 'settled' }, true],
 ] as const)("a second writer's later changes that %s", async ([, given, expected], { signal }) => {
   const overwrites = Object.fromEntries(
     [2, 3, 4].map((created) => [20 + created, { ...putAt(created), value: Buffer.from('later') }]),
   );
-  const other = taken(0, 'oak', 100, { ...ofCluster(1), ...(given.dispute && { contradiction }) });
-  const store = await storeOf([other, overwrites]);
+  const earlier =
+    given.dispute === 'earlier' ? [taken(-30, 'oak', 90, { ...ofCluster(1), contradiction })] : [];
+  const isFirst = given.dispute && earlier.length === 0;
+  const other = taken(0, 'oak', 100, { ...ofCluster(1), ...(isFirst && { contradiction }) });
+  const store = await storeOf(...earlier.map((one) => [one, {}]), [other, overwrites]);
   const marker = join(store, settledDisputeKey(contradiction.snapshotId));
   await mkdir(dirname(marker), { recursive: true });
   if (given.dispute === 'settled') await writeFile(marker, '{}');
