@@ -1,7 +1,7 @@
 import type { Member, PinnedSnapshot } from '../facts.ts';
 import { largest } from '../plain-data.ts';
 import { votersKeyOf } from '../quorum.ts';
-import { defectOf } from './defects.ts';
+import { defectOf, needsNewerEtcd } from './defects.ts';
 import { snapshotsOf } from './graph/graph.ts';
 import { mustShowItIsInUse } from './graph/undone-restores.ts';
 import type { SnapshotEntry, UnknownSnapshot } from './snapshot-entry.ts';
@@ -56,6 +56,8 @@ export function storedLineageState(
 /** The cluster as it is now, and the key that its next snapshot would be encrypted with. */
 interface CurrentCluster extends LogPosition, Pick<SnapshotRecord, 'encryptionKeyId'> {
   readonly members: readonly Member[];
+  /** The version of its etcd, which cannot restore the snapshot of a later one. */
+  readonly version?: string;
   /** Undefined if the caller does not know it. */
   readonly gossipLabel?: string | null | undefined;
 }
@@ -80,7 +82,7 @@ export function newestIfCurrent(
   now: CurrentCluster,
 ): SnapshotRecord | null {
   if (newest === null || defectOf(newest) !== null) return null;
-  if (isContested) return null;
+  if (isContested || needsNewerEtcd(newest, now.version ?? '')) return null;
   if (newest.proof?.withoutChanges !== undefined) return null;
   const { record } = newest;
   // An operator who has rotated the key may discard the previous one.
@@ -115,7 +117,7 @@ export function isContinuable(
   if (newest === null || isInDoubt || defectOf(newest) !== null) return false;
   const { record } = newest;
   if (record.encryptionKeyId !== now.encryptionKeyId || isBehind(now, record)) return false;
-  return !isContested && !hasOtherLabel(record, now);
+  return !isContested && !hasOtherLabel(record, now) && !needsNewerEtcd(newest, now.version ?? '');
 }
 
 /**

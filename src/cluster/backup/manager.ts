@@ -222,6 +222,7 @@ export class StoreManager implements SnapshotManager {
   expectLastSnapshot(snapshot: NodeSnapshot): void {
     const { last } = snapshot.context.backup;
     const id = last && snapshotState(snapshot) !== 'idle' ? last.id : null;
+    // A stand-in may run a later etcd, so that each replacement would be lost too.
     const source = this.#members.hasStandIn ? null : ownStatus(snapshot.context);
     this.#watch.expectSnapshot(id, source?.version);
   }

@@ -157,6 +157,7 @@ export class StoreWatch {
   #untestedMs: number | null = null;
   #isTestLate = false;
   #expected: ExpectedSnapshot | null = null;
+  #etcdVersion: string | undefined;
   #missingId: string | null = null;
   #recordReadMs: number;
 
@@ -195,6 +196,9 @@ export class StoreWatch {
   /** Names the stored snapshot on which the backup that this node writes depends, if any. */
   expectSnapshot(id: string | null, etcdVersion?: string): void {
     this.#expected = id === null ? null : { id, etcdVersion };
+    if (etcdVersion === undefined) return;
+    if (etcdVersion !== (this.#etcdVersion ?? etcdVersion)) this.readSoon();
+    this.#etcdVersion = etcdVersion;
   }
 
   warnings(): readonly StatusWarning[] {

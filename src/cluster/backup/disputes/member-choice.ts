@@ -13,6 +13,8 @@ import { seatOf } from './other-members.ts';
 export class MemberChoice {
   /** The member that the chart last asked to back up. Null before that. */
   own: EtcdEndpoint | null = null;
+  /** True if the latest snapshot was read from another member. */
+  hasStandIn = false;
   readonly #arbiter: Arbiter;
   readonly #restarts = new Subject<void>();
   #standIn: EtcdEndpoint | null = null;
@@ -20,11 +22,6 @@ export class MemberChoice {
 
   constructor(arbiter: Arbiter) {
     this.#arbiter = arbiter;
-  }
-
-  /** True while the backup is read from another member than `own`. */
-  get hasStandIn(): boolean {
-    return this.#standIn !== null;
   }
 
   take(
@@ -38,7 +35,8 @@ export class MemberChoice {
     if (request.external && request.trigger !== 'request') return take(request);
     return this.#arbiter.withIntactMember(request.endpoint, signal, async (endpoint) => {
       const taken = await take({ ...request, endpoint });
-      if (request.startsLog) this.#standIn = endpoint === request.endpoint ? null : endpoint;
+      this.hasStandIn = endpoint !== request.endpoint;
+      if (request.startsLog) this.#standIn = this.hasStandIn ? endpoint : null;
       return taken;
     });
   }

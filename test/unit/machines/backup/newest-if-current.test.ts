@@ -16,6 +16,7 @@ describe('the newest snapshot', () => {
     ['keys were written', { revision: revision + 1, raftIndex: raftIndex + 1 }],
     ['a user was revoked, which does not change the revision', { raftIndex: raftIndex + 1 }],
     ['snapshots are encrypted with another key', { encryptionKeyId: '0123456789abcdef' }],
+    ['etcd was downgraded', { version: '3.4.23' }],
     ['the cluster was rolled back and kept writing', { raftTerm: raftTerm + 1 }],
     [
       'another member joined',
@@ -50,6 +51,7 @@ describe('the change log continues from the newest snapshot', () => {
 
   test.each([
     ['snapshots are encrypted with another key', { encryptionKeyId: '0123456789abcdef' }],
+    ['etcd was downgraded', { version: '3.4.23' }],
     ['the cluster was rolled back', { revision: revision - 1 }],
     [
       'another member joined',
