@@ -327,3 +327,32 @@ test.each([
   const { violations } = await runBackupScenario(drawBackupScenario(seed));
   expect(violations).toEqual([]);
 });
+
+test('S40: the checker knows the keys that were backed up since its last check', async () => {
+  const scenario = {
+    seed: 428386875,
+    isShort: true,
+    backup: {
+      size: 1,
+      endpoints: 'all',
+      delayMs: 1000,
+      snapshotEveryMs: 20000,
+      verifyIntervalMs: 20000,
+      keepMs: 20000,
+      keepCount: null,
+      workload: 'mixed',
+      scanMs: 20,
+    },
+    faults: [
+      {
+        kind: 'store-unmounted',
+        atMs: 15323,
+        forMs: 15977,
+        machines: [0],
+        strength: 0.5425001711118966,
+      },
+      { atMs: 23300, forMs: 500, machines: [0], strength: 0.9240804559085518, kind: 'replaced' },
+    ],
+  };
+  expect((await runBackupScenario(scenario)).violations).toEqual([]);
+});

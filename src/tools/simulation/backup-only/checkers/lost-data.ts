@@ -1,5 +1,6 @@
 import { isE2dEntry } from '../../../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../../../machines/backup/snapshot-record.ts';
+import { lineageDirectory } from '../../../../cluster/backup/change-log/segments/change-log-layout.ts';
 import { dataKey } from '../../../../cluster/backup/listing/layout.ts';
 import type { Keyspace } from '../../etcd/keyspace.ts';
 import { hasRepeatedValues } from '../../repeated-writes.ts';
@@ -83,14 +84,22 @@ export class LostDataChecker implements BackupChecker {
   }
 
   /** A new cluster repeats some values exactly, which can be a tenth of these few keys. */
-  #isEvident({ keyspace, cluster }: Latest): boolean {
+  #isEvident({ lineage, keyspace, cluster }: Latest): boolean {
     const { replacements } = this.#world.original;
     const kept = keyspace.keys.filter(([, { leaseId }]) => leaseId === null);
     const later = replacements.slice(replacements.findIndex((one) => one.cluster === cluster) + 1);
+    // The change log can have grown since the last check.
+    const logged = this.#world.store.segments
+      .filter(([key]) => key.startsWith(lineageDirectory(lineage)))
+      .flatMap(([, { changes }]) => changes.filter(({ revision }) => revision > keyspace.revision))
+      .flatMap(({ events }) => events)
+      .flatMap((one) =>
+        one.kind === 'put' && !one.leaseId ? [[Buffer.from(one.key).toString(), one] as const] : [],
+      );
     const repeats = (record: SnapshotRecord | undefined) => {
       const data = record && this.#world.store.objects.get(dataKey(record.id));
       const keys = new Map(data?.kind === 'data' ? data.keyspace.keys : []);
-      return kept.some(
+      return [...kept, ...logged].some(
         ([key, { createRevision }]) =>
           hasRepeatedValues(key) && keys.get(key)?.createRevision === createRevision,
       );
