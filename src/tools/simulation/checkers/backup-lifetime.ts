@@ -36,8 +36,8 @@ export class BackupLifetimeChecker implements Checker {
   readonly #stopped = new Map<string, ClusterId>();
   /** When each process got its request to stop. */
   readonly #stopping = new WeakMap<SimulatedE2dProcess, number>();
-  /** The processes that are taking a snapshot, and have no earlier one to continue from. */
-  readonly #takingFirst = new Set<SimulatedE2dProcess>();
+  /** The processes that are taking a snapshot. */
+  readonly #taking = new Set<SimulatedE2dProcess>();
 
   constructor(world: () => World) {
     this.#world = world;
@@ -45,9 +45,8 @@ export class BackupLifetimeChecker implements Checker {
 
   stepped(e2dProcess: SimulatedE2dProcess, { event, snapshot }: DriverEntry): void {
     const { time } = this.#world();
-    if (snapshot.context.backup.last === null && snapshotState(snapshot) === 'taking') {
-      this.#takingFirst.add(e2dProcess);
-    } else this.#takingFirst.delete(e2dProcess);
+    if (snapshotState(snapshot) === 'taking') this.#taking.add(e2dProcess);
+    else this.#taking.delete(e2dProcess);
     if (event.type === 'operator.stop.requested') {
       const { identity, hasServed, pid } = snapshot.context;
       const isMember = identity.plan === null || identity.plan.stage === 'launched';
@@ -77,11 +76,12 @@ export class BackupLifetimeChecker implements Checker {
     if (store.isFaulty || machines.some((one) => isDisturbed(world, one))) {
       this.#calmSinceMs = Math.max(this.#calmSinceMs, nowMs + backoffMs);
     }
-    for (const e2dProcess of this.#takingFirst) {
-      if (e2dProcess.machine.e2dProcess === e2dProcess) continue;
-      // It was killed, so the next node has to start the snapshot again.
-      this.#takingFirst.delete(e2dProcess);
-      this.#calmSinceMs = Math.max(this.#calmSinceMs, nowMs);
+    for (const killed of [...this.#taking].filter((one) => one.machine.e2dProcess !== one)) {
+      this.#taking.delete(killed);
+      // Without a first snapshot, the next node has no change log to continue, and starts again.
+      const { clusterId } = killed.node.driver.snapshot.context.identity;
+      if (storedUpTo(store, clusterId ?? '') === 0)
+        this.#calmSinceMs = Math.max(this.#calmSinceMs, nowMs);
     }
     for (const { name, etcd, disk } of machines) {
       if (etcd?.isRunning && disk.data?.clusterId === this.#stopped.get(name)) {

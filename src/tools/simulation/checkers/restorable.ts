@@ -33,8 +33,9 @@ function backups({ store, clusterIds, rollBackCount, damage }: World): readonly 
   );
   return ownSnapshots.map((snapshot) => {
     // After a revert or skipped writes, two change logs can hold different writes at one revision.
-    const isForked = rollBackCount > 0 || damage.missingRevisions(snapshot.keyspace.clusterId) > 0;
-    const logs = isForked ? [snapshot] : readableLogs(store, snapshot.record.lineage);
+    const hasSkipped = damage.wasStored && damage.missingRevisions(snapshot.keyspace.clusterId) > 0;
+    const logs =
+      rollBackCount > 0 || hasSkipped ? [snapshot] : readableLogs(store, snapshot.record.lineage);
     const changes = intactChanges(store, joinableLogs(store, snapshot, logs));
     const writes = new Set(snapshot.keyspace.writes);
     for (let revision = snapshot.keyspace.revision + 1; changes.has(revision); revision += 1) {
