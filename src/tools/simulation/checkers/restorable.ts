@@ -1,3 +1,5 @@
+import { basename } from 'node:path';
+import { parseSegmentName } from '../../../../machines/backup/change-log-segments.ts';
 import { digestAt } from '../../../../machines/backup/digests.ts';
 import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import { writesIn } from '../etcd/writes.ts';
@@ -72,7 +74,19 @@ function joinableLogs(store: SimulatedStore, snapshot: E2dEntry, logs: readonly 
 /** Returns the writes in the undamaged segments of these snapshots' change logs, by revision. */
 function intactChanges(store: SimulatedStore, logs: readonly E2dEntry[]) {
   const changes = logs
-    .flatMap((entry) => segmentsAfterSnapshot(entry, store))
+    .flatMap((entry) => linkable(segmentsAfterSnapshot(entry, store)))
     .flatMap(([, { isCut, isForeign, changes }]) => (isCut || isForeign ? [] : changes));
   return new Map(changes.map((change) => [change.revision, writesOf([change])]));
+}
+
+/**
+ * Segments are linked by their names. If one is deleted, and another node stores its revisions again
+ * with other boundaries, nothing leads to the segment after it.
+ */
+function linkable(segments: SimulatedStore['segments']) {
+  const names = segments.map(([key]) => parseSegmentName(basename(key)));
+  const ends = new Set(names.map((name) => name?.last));
+  const startsInside = (first: number) =>
+    !ends.has(first - 1) && names.some((name) => name && name.first < first && name.last >= first);
+  return segments.filter((_, at) => !startsInside(names[at]?.first ?? 0));
 }
