@@ -88,7 +88,8 @@ export function countFailedSnapshot({ failedSnapshots }: RestartContext): Restar
 }
 
 export function recordDowngrade(context: RestartContext): RestartUpdate {
-  return { loweredSettings: requestedSettingsHash(context) };
+  const loweredSettings = requestedSettingsHash(context);
+  return { ...withRestart(context, { fault: null }), loweredSettings };
 }
 
 export function recordRestartError(context: RestartContext, fault: RestartError): RestartUpdate {

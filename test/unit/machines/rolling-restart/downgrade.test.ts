@@ -49,6 +49,7 @@ test('S23: reports a failed storage downgrade and restarts nothing', () => {
   expect(run.running).not.toContain('takeTurn');
   expect(run.context.restart.fault).toMatchObject({ work: 'order' });
   expect(run.elapse('certificateRetry').running).toContain('lowerStorage');
+  expect(run.done('lowerStorage', null).context.restart.fault).toBeNull();
 });
 
 test('S23: an etcd that exits before its planned restart keeps the previous version', () => {
