@@ -58,7 +58,7 @@ export function linesOf(rows: readonly Row[]): string {
 }
 
 const triggers: Readonly<Record<SnapshotRecord['trigger'], string>> = {
-  interval: 'on schedule',
+  interval: 'automatically',
   request: 'on request',
   'before-change': 'before a cluster change',
   'after-restore': 'after a restore',

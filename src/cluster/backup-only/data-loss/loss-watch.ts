@@ -119,6 +119,9 @@ export class LossWatch {
     if (report && report.lineage !== before?.lineage)
       log.warn({ rule: 'S40', news: 'backup.dataLost' }, `${dataLossWarning(report)}.`);
     if (before && !report)
-      log.warn({ rule: 'S40' }, 'The lost data was restored or given up, so the backup is usable.');
+      log.warn(
+        { rule: 'S40' },
+        'The backup is usable again: an operator has restored the lost data, or accepted its loss.',
+      );
   }
 }
