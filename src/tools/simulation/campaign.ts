@@ -14,10 +14,21 @@ export interface CampaignOptions {
 export async function runCampaign({ jobs, onResult, signal }: CampaignOptions) {
   const remaining = [...jobs];
   const count = Math.min(availableParallelism(), jobs.length);
-  const next = () => (signal?.aborted ? undefined : remaining.shift());
-  const startWorker = () => runWorker({ next, onResult });
-  await Promise.all(Array.from({ length: count }, startWorker));
+  const runWorkers = async () => {
+    while (remaining.length > 0 && !signal?.aborted) {
+      let left = jobsPerWorker;
+      const next = () => (signal?.aborted || left-- === 0 ? undefined : remaining.shift());
+      await runWorker({ next, onResult });
+    }
+  };
+  await Promise.all(Array.from({ length: count }, runWorkers));
 }
+
+/**
+ * Node.js keeps a combined abort signal alive while it has listeners, and with it the world of a
+ * finished run. That is about 5 MB for each, which only the end of the worker frees.
+ */
+const jobsPerWorker = 100;
 
 /** Most objects of a run die young, so a larger young generation saves garbage collections. */
 const resourceLimits = { maxYoungGenerationSizeMb: 192 };
