@@ -76,7 +76,9 @@ export class BackupLifetimeChecker implements Checker {
     if (store.isFaulty || machines.some((one) => isDisturbed(world, one))) {
       this.#calmSinceMs = Math.max(this.#calmSinceMs, nowMs + backoffMs);
     }
-    for (const killed of [...this.#taking].filter((one) => one.machine.e2dProcess !== one)) {
+    for (const killed of [...this.#taking].filter(
+      (one) => !machines.some(({ e2dProcess }) => e2dProcess === one),
+    )) {
       this.#taking.delete(killed);
       // Without a first snapshot, the next node has no change log to continue, and starts again.
       const { clusterId } = killed.node.driver.snapshot.context.identity;
