@@ -1,8 +1,11 @@
-import type { StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
+import type {
+  StoredEvent,
+  StoredRevision,
+} from '../../../../machines/backup/change-log-segments.ts';
 import { EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import { eventLine } from '../../../cluster/backup/change-log/segments/event-lines.ts';
 import type { Command } from '../etcd/commands.ts';
-import { type Damage, withoutDamage } from '../etcd/damage.ts';
+import { type Damage, damageMark, withoutDamage } from '../etcd/damage.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { StateMachine } from '../etcd/state-machine.ts';
 
@@ -61,6 +64,16 @@ export class TrueHistory {
 
   has({ revision, keys }: Pick<Keyspace, 'revision' | 'keys'>): boolean {
     return this.states.get(revision)?.keys === keysText(withoutDamage(keys));
+  }
+
+  /** As in `has`, a damaged value is no other history. `damaged-members` judges it. */
+  hasChange({ revision, events }: StoredRevision): boolean {
+    const intact = events.map((one) =>
+      one.kind === 'put'
+        ? { ...one, value: Buffer.from(Buffer.from(one.value).toString().replace(damageMark, '')) }
+        : one,
+    );
+    return this.states.get(revision)?.events === eventsText(intact);
   }
 
   #record(nowMs: number): void {

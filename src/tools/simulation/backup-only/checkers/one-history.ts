@@ -3,7 +3,7 @@ import { unprovedSegments } from '../../checkers/unproved-segments.ts';
 import type { StoreChange } from '../../store/simulated-store.ts';
 import type { BackupMachine } from '../backup-machine.ts';
 import type { BackupProcess } from '../backup-process.ts';
-import { eventsText, type TrueHistory } from '../history.ts';
+import type { TrueHistory } from '../history.ts';
 import type { BackupWorld } from '../world.ts';
 import type { BackupChecker, Report } from './backup-checker.ts';
 
@@ -73,7 +73,7 @@ export class OneHistoryChecker implements BackupChecker {
     const hasChanges = store.segments
       .filter(([key]) => !unproved.has(key) && ordinalOf(key) === ordinal)
       .flatMap(([key, { changes }]) => (key.includes(`/${lineage}/`) ? changes : []))
-      .every(({ revision, events }) => history.states.get(revision)?.events === eventsText(events));
+      .every((change) => history.hasChange(change));
     return hasSnapshots && hasChanges;
   }
 }
