@@ -105,16 +105,20 @@ export class DamageLedger {
   beginsWith({ revision, events }: StoredRevision): boolean {
     const isMarked = (one: (typeof events)[number]) =>
       one.kind === 'put' && Buffer.from(one.value).toString().endsWith(damageMark);
+    // Repeated values can make two histories meet, and part again.
     const isFork = (fork: Fork) =>
-      revision === forkRevision(fork) &&
+      !differsAt(fork, revision - 1) &&
+      differsAt(fork, revision) &&
       fork.skipping.states.get(revision)?.events === eventsText(events);
     return events.some(isMarked) || [...this.#forks.values()].some(isFork);
   }
 }
 
-function forkRevision({ intact, skipping }: Fork): number {
-  const [first] = [...skipping.states].find(
-    ([revision, { keys }]) => intact.states.get(revision)?.keys !== keys,
-  ) ?? [skipping.revision + 1];
-  return first;
+function differsAt({ intact, skipping }: Fork, revision: number): boolean {
+  return intact.states.get(revision)?.keys !== skipping.states.get(revision)?.keys;
+}
+
+function forkRevision(fork: Fork): number {
+  const { states, revision } = fork.skipping;
+  return [...states.keys()].find((one) => differsAt(fork, one)) ?? revision + 1;
 }
