@@ -198,7 +198,8 @@ test('a restore brings back the old password, and the backup continues', async (
   await admin.changePassword('e2d', passwords.new);
   const revision = Number(await etcd.put('/latest', 'value'));
   // etcd 3.4 does not show that users have changed, and the next regular snapshot is a day away.
-  if ((await etcd.usersMark()) === null) await succeeds('snapshot', 'save', ...store.shelf.access);
+  if ((await etcd.usersMark()) === null)
+    await succeeds('snapshot', 'save', ...store.shelf.access, ...loginFlags);
   await until('the new password and the write are backed up', async () => {
     const snapshots = await store.shelf.snapshots();
     return snapshots.length > taken && snapshots.some((one) => one.revision >= revision - 1);
