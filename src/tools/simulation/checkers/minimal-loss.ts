@@ -110,7 +110,7 @@ export class MinimalLossChecker implements Checker {
     return errorIfAllFail(histories, (history) => {
       const unstated = missingFrom(served, history)
         .filter((write) => sources.some(({ writes }) => writes.has(nameOf(write))))
-        .filter((write) => !covers(loss, Number(write.revision)));
+        .filter((write) => !covers(loss, write, this.#world()));
       const [first] = unstated;
       if (first === undefined) return null;
       return `the remedy lost ${unstated.length} writes that its confirmation did not mention, the first at revision ${first.revision}`;
@@ -135,8 +135,10 @@ function errorIfAllFail<T>(items: readonly T[], errorOf: (item: T) => string | n
   return errors.includes(null) ? null : (errors[0] ?? null);
 }
 
-function covers(loss: StatedLoss, revision: number): boolean {
-  return loss !== null && revision >= loss.from && revision <= loss.to;
+/** After skipped writes, the backup may have another revision for a write than its client got. */
+function covers(loss: StatedLoss, write: AcknowledgedWrite, { damage }: World): boolean {
+  const [revision, shift] = [Number(write.revision), damage.missingRevisions(write.clusterId)];
+  return loss !== null && revision + shift >= loss.from && revision - shift <= loss.to;
 }
 
 /** A restore clears or rewrites e2d's own keys (S5), so they do not count. */
