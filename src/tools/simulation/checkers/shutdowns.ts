@@ -36,8 +36,10 @@ export class ShutdownChecker implements Checker {
     const { revision } = JSON.parse(body.text);
     const clusterId = clusterOf(world, lineage);
     if (clusterId === undefined) return;
+    // A member that has lost its last writes has a lower revision than its clients saw.
+    const covered = revision + world.damage.missingRevisions(clusterId);
     const missing = world.acknowledged.find(
-      (write) => write.clusterId === clusterId && Number(write.revision) > revision,
+      (write) => write.clusterId === clusterId && Number(write.revision) > covered,
     );
     if (missing === undefined || world.accept(world.lostClusters.get(clusterId))) return;
     const message = `${key} ends at revision ${revision}, but ${missing.revision} was acknowledged`;
