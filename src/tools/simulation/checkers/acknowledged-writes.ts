@@ -131,7 +131,12 @@ function firstUndoneWriteIn(keyspace: Keyspace, world: World): AcknowledgedWrite
   );
   const unexplained = new Set(keyspace.writes);
   for (const write of writes) if (!world.isForgotten(write)) unexplained.delete(nameOf(write));
-  return writes.find((write) => unexplained.has(nameOf(write)));
+  // A repeated value identifies no write, but the revision of its key does.
+  const keys = new Map(keyspace.keys);
+  const isOnlyUndone = ({ key, revision }: AcknowledgedWrite) =>
+    keys.get(key)?.modRevision === Number(revision) &&
+    writes.every((one) => one.key !== key || one.revision !== revision || world.isForgotten(one));
+  return writes.find((write) => unexplained.has(nameOf(write)) || isOnlyUndone(write));
 }
 
 function missingWrites(
