@@ -40,10 +40,17 @@ export class LifecycleHookChecker implements Checker {
     if (this.#scaler.isDone) return;
     this.#reachability.check(world);
     const hasOutage = group.plan.outages.some(({ kind }) => group.hasOutage(kind));
-    for (const { machine, state } of group.instances) {
+    for (const { machine } of group.instances) {
       if (hasOutage || machine.e2dProcess?.time.isRunning !== true) {
         this.#disturbedAtMs.set(machine.name, world.time.nowMs());
       }
+    }
+    this.stepped();
+  }
+
+  /** A cluster may be full for only a moment between a node's start and the next removal. */
+  stepped(): void {
+    for (const { machine, state } of this.#scaler.group.instances) {
       if (state === 'Pending:Wait' && this.#isReady(machine)) this.#wereReady.add(machine.name);
     }
   }
