@@ -1,3 +1,4 @@
+import { largest } from '../../plain-data.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { byTime, type E2dEntry, takenAtMs } from '../snapshot-order.ts';
 import { areClones } from './clones.ts';
@@ -123,7 +124,7 @@ const silentWriterMs = 24 * 3_600_000;
 function mayRunUntilMs(other: ExternalLineage, own: ExternalLineage, logs: ListedLogs): number {
   const lastMs = lastActiveMs(other, logs);
   const isSilentWriter = lastMs > own.sinceMs && lastMs === takenAtMs(other.newest);
-  const [, previous = other.newest] = other.snapshots;
-  const intervalMs = lastMs - takenAtMs(previous);
+  const times = other.snapshots.map(takenAtMs);
+  const intervalMs = largest(times.map((atMs, at) => atMs - (times[at + 1] ?? atMs)));
   return isSilentWriter ? lastMs + Math.max(silentWriterMs, 2 * intervalMs) : lastMs;
 }
