@@ -13,7 +13,7 @@ import { seatOf } from './other-members.ts';
 export class MemberChoice {
   /** The member that the chart last asked to back up. Null before that. */
   own: EtcdEndpoint | null = null;
-  /** True if the latest snapshot was read from another member. */
+  /** True if the latest automatic snapshot was read from another member. */
   hasStandIn = false;
   readonly #arbiter: Arbiter;
   readonly #restarts = new Subject<void>();
@@ -35,8 +35,9 @@ export class MemberChoice {
     if (request.external && request.trigger !== 'request') return take(request);
     return this.#arbiter.withIntactMember(request.endpoint, signal, async (endpoint) => {
       const taken = await take({ ...request, endpoint });
-      this.hasStandIn = endpoint !== request.endpoint;
-      if (request.startsLog) this.#standIn = this.hasStandIn ? endpoint : null;
+      const standIn = endpoint === request.endpoint ? null : endpoint;
+      if (request.startsLog) this.#standIn = standIn;
+      if (request.trigger !== 'request') this.hasStandIn = standIn !== null;
       return taken;
     });
   }
