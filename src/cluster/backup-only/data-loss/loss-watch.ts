@@ -121,7 +121,7 @@ export class LossWatch {
     if (before && !report)
       log.warn(
         { rule: 'S40' },
-        'The backup is usable again: an operator has restored the lost data, or accepted its loss.',
+        'The backup is usable again, because no cluster counts as lost any more.',
       );
   }
 }
