@@ -137,7 +137,9 @@ function errorIfAllFail<T>(items: readonly T[], errorOf: (item: T) => string | n
 
 /** After skipped writes, the backup may have another revision for a write than its client got. */
 function covers(loss: StatedLoss, write: AcknowledgedWrite, { damage }: World): boolean {
-  const [revision, shift] = [Number(write.revision), damage.missingRevisions(write.clusterId)];
+  const revision = Number(write.revision);
+  const mayDiffer = damage.wasStored || write.isAfterSkippedWrites;
+  const shift = mayDiffer ? damage.missingRevisions(write.clusterId) : 0;
   return loss !== null && revision + shift >= loss.from && revision - shift <= loss.to;
 }
 

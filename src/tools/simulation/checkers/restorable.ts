@@ -74,7 +74,7 @@ function joinableLogs(store: SimulatedStore, snapshot: E2dEntry, logs: readonly 
 /** Returns the writes in the undamaged segments of these snapshots' change logs, by revision. */
 function intactChanges(store: SimulatedStore, logs: readonly E2dEntry[]) {
   const changes = logs
-    .flatMap((entry) => linkable(segmentsAfterSnapshot(entry, store)))
+    .flatMap((entry) => linkableSegments(entry, store))
     .flatMap(([, { isCut, isForeign, changes }]) => (isCut || isForeign ? [] : changes));
   return new Map(changes.map((change) => [change.revision, writesOf([change])]));
 }
@@ -83,7 +83,9 @@ function intactChanges(store: SimulatedStore, logs: readonly E2dEntry[]) {
  * Segments are linked by their names. If one is deleted, and another node stores its revisions again
  * with other boundaries, nothing leads to the segment after it.
  */
-function linkable(segments: SimulatedStore['segments']) {
+function linkableSegments(entry: E2dEntry, store: SimulatedStore) {
+  const segments = segmentsAfterSnapshot(entry, store);
+  if (![...store.damagedSegments].some((key) => key.includes(entry.id))) return segments;
   const names = segments.map(([key]) => parseSegmentName(basename(key)));
   const ends = new Set(names.map((name) => name?.last));
   const startsInside = (first: number) =>

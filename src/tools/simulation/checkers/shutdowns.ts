@@ -36,8 +36,11 @@ export class ShutdownChecker implements Checker {
     const { revision } = JSON.parse(body.text);
     const clusterId = clusterOf(world, lineage);
     if (clusterId === undefined) return;
-    // A member that has lost its last writes has a lower revision than its clients saw.
-    const covered = revision + world.damage.missingRevisions(clusterId);
+    // If every member has lost its last writes, none has the revision that clients saw.
+    const hasIntact = world.machines.some(
+      ({ disk: { data } }) => data?.clusterId === clusterId && data.damage?.kind !== 'skipped',
+    );
+    const covered = revision + (hasIntact ? 0 : world.damage.missingRevisions(clusterId));
     const missing = world.acknowledged.find(
       (write) => write.clusterId === clusterId && Number(write.revision) > covered,
     );

@@ -91,7 +91,8 @@ export class LostDataChecker implements BackupChecker {
     // The change log can have grown since the last check.
     const logged = this.#world.store.segments
       .filter(([key]) => key.startsWith(lineageDirectory(lineage)))
-      .flatMap(([, { changes }]) => changes.filter(({ revision }) => revision > keyspace.revision))
+      .flatMap(([, { changes }]) => changes)
+      .filter((change) => change.revision > keyspace.revision && cluster.history.hasChange(change))
       .flatMap(({ events }) => events)
       .flatMap((one) =>
         one.kind === 'put' && !one.leaseId ? [[Buffer.from(one.key).toString(), one] as const] : [],
