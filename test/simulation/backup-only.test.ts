@@ -323,6 +323,7 @@ test.each([
   ["S38: a second writer's disputed snapshot shows no revert", 46_100_006],
   ['S26: a value that was damaged during a gap is no second history', 31_940_859],
   ['S38: the checker follows two histories that meet and part again', 47_000_146],
+  ['S22: a failed read at the start does not lead to the wrong cluster', 31_943_004],
   ['S6: two writers keep the tested snapshots of each other', 44_000_062],
   ['S40: a wiped cluster of nine keys is lost, although it has passed its revision', 45_000_130],
 ])('%s', async (_, seed) => {

@@ -57,6 +57,7 @@ const checkEveryMs = 2_000;
 /** e2d switches to another member after failures for this long. An election takes less time. */
 const maxFailingMs = 5_000;
 const slowStoreMs = 10_000;
+const unreadWaitMs = 60_000;
 const uploadTimeoutMs = 30_000;
 const cleanUpTimeoutMs = 10_000;
 const pruneEveryMs = 60_000;
@@ -97,6 +98,7 @@ export class BackupSource {
   #current: Current | null = null;
   /** Read once, because e2d may wait a long time for its first connection. */
   #storedAtStart: readonly ExternalLineage[] | undefined;
+  #unreadSinceMs: number | undefined;
   /** Settles once the latest snapshot is either stored or removed again. */
   #taking: Promise<unknown> = Promise.resolve();
   #prunedAtMs = -Infinity;
@@ -405,10 +407,28 @@ export class BackupSource {
     return { cluster, memberUrls: usableMemberUrls(cluster.members, this.#deps.urls) };
   }
 
+  /**
+   * S22: if no lineage is known, any endpoint's cluster is backed up. So a failed read must not look
+   * like an empty backup store. It only delays the backup, because it may never succeed (S30).
+   */
+  async #storedLineages(signal: AbortSignal): Promise<readonly ExternalLineage[]> {
+    const { entries, unknown } = await this.#listStore(signal);
+    const lineages = externalLineages(entries);
+    const unread = unknown.find(({ isOwn, isBroken }) => isOwn && !isBroken);
+    if (lineages.length > 0 || unread === undefined) return lineages;
+    const nowMs = this.#deps.clock.nowMs();
+    this.#unreadSinceMs ??= nowMs;
+    if (nowMs - this.#unreadSinceMs >= unreadWaitMs) return lineages;
+    throw new E2dError(`Cannot tell yet which cluster was backed up before. ${unread.problem}`, {
+      code: 'E2D_STORE_FAILED',
+      remedy: 'Check the access to the backup store. After a minute, e2d ignores that snapshot.',
+    });
+  }
+
   async #knownCluster(signal: AbortSignal) {
     const { urls } = this.#deps;
     if (this.#current !== null) return this.#membersOf(this.#current);
-    this.#storedAtStart ??= externalLineages((await this.#listStore(signal)).entries);
+    this.#storedAtStart ??= await this.#storedLineages(signal);
     // S22: the backup store may be shared, or the operator may have moved on to another cluster.
     const hadEndpoint = ({ endpoints }: ExternalLineage) => endpoints.some((u) => urls.includes(u));
     const last = this.#storedAtStart.find(hadEndpoint) ?? this.#storedAtStart[0];
