@@ -28,6 +28,8 @@ export interface Evidence {
   readonly dispute?: (Contradiction & { readonly voters: readonly MemberId[] }) | undefined;
   /** etcd has kept running since it last agreed with the backup. */
   readonly isRevertRuledOut?: boolean;
+  /** The only measured member has stopped, so the others were not asked. */
+  readonly hasStopped?: boolean;
   /** etcd has made other changes than those that are stored. */
   readonly hasOtherChanges?: boolean;
   /** The member to back up has the verified keys, and differs only from the later changes. */
@@ -154,7 +156,8 @@ function judgeRevert(evidence: Evidence): Omit<NewHistory, 'hasMajority'> {
   const showsHistory = isAlone ? hasOtherChanges === true : areAlike;
   const isRevert = showsHistory && !isRevertRuledOut && !findings.includes('malformed');
   // Several members may be copies of one damaged member, and the missing voter the only intact one.
-  return { isRevert, isDisputed: !(isRevert && (isAlone || findings.length >= voters.length)) };
+  const speaksForAll = (isAlone && !evidence.hasStopped) || findings.length >= voters.length;
+  return { isRevert, isDisputed: !(isRevert && speaksForAll) };
 }
 
 /** Only a dispute that began with missing answers can end by itself, and only through those voters. */

@@ -8,6 +8,7 @@ import { earlierInSeries } from '../../../../machines/backup/graph/series.ts';
 import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
 import { isBehind, type LogPosition } from '../../../../machines/backup/snapshot-order.ts';
 import type { Contradiction, SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
+import { votersOf } from '../../../../machines/quorum.ts';
 import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
 import { InvalidDatabase } from '../../../adapters/etcd/data-dir/bolt-tree.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
@@ -110,14 +111,16 @@ async function judgeContradiction(
   const wasBehind = isLower || isBehind(position, newest);
   const objection = { end, keys: wasBehind ? null : keys, signal: source.signal };
   const alone = { memberId: '', finding: wasBehind ? 'behind' : 'differs', digest: null } as const;
+  const voters = votersOf(newest.members).map(({ id }) => id);
   const evidence: Evidence = member
     ? await member.arbiter.ask({ ...objection, endpoint: member.endpoint })
-    : { ...standingOf(entries, newest.lineage), voters: [], measurements: [alone], lowerIds: [] };
+    : { ...standingOf(entries, newest.lineage), voters, measurements: [alone], lowerIds: [] };
   const all = snapshotsOfCluster(entries, newest.lineage).map(({ record }) => record);
   const series = earlierInSeries(entries, newest.lineage).map(({ record }) => record);
   const judgement = judgeMembers({
     ...evidence,
     isRevertRuledOut,
+    hasStopped: member === undefined,
     // Without a difference in the digests, the change log has found one in the changes themselves.
     hasOtherChanges:
       wasBehind ||

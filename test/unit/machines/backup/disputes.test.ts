@@ -58,6 +58,8 @@ test.each([
   ['a', {}, 'dispute'],
   ['a', { hasOtherChanges: true }, 'revert'],
   ['a??', { hasOtherChanges: true }, 'revert'],
+  ['a??', { hasOtherChanges: true, hasStopped: true }, 'dispute or revert'],
+  ['a', { hasOtherChanges: true, hasStopped: true }, 'revert'],
   ['a', { hasOtherChanges: true, isRevertRuledOut: true }, 'dispute'],
 ])('S38: the voters %s with %j: %s', (voters, rest, expected) => {
   expect(judge(voters, rest)).toBe(expected);
