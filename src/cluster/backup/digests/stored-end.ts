@@ -58,27 +58,40 @@ async function recordedProofOf(log: StoredChangeLog, source: SegmentSource): Pro
 
 /**
  * Reads the furthest end among a history's newest snapshot and its listed logs. Returns null if
- * there is no snapshot, or if that end is damaged or needs another key.
+ * there is no snapshot, or if that end is damaged or needs another key. With `skipsGaps`, the end
+ * may be one that no restore reaches. Its digest still shows what etcd must have (S38).
  */
 export async function readHistoryEnd(
   newestFirst: readonly SnapshotRecord[],
   listed: ReadonlyMap<string, readonly StoredObject[]>,
   source: SegmentSource,
+  { skipsGaps = false } = {},
 ): Promise<StoredEnd | null> {
   const hasKey = ({ encryptionKeyId }: SnapshotRecord) =>
     encryptionKeyId === null || source.keys.some(({ id }) => id === encryptionKeyId);
   try {
-    const [furthest] = newestFirst
+    const logs = newestFirst
       .filter((record, index) => index === 0 || (listed.has(record.id) && hasKey(record)))
-      .map((record) => ({
-        record,
-        log: buildChangeLog(record, listed.get(record.id) ?? [], source.keys),
-      }))
-      .sort((a, b) => b.log.end.revision - a.log.end.revision);
+      .map(async (record) => {
+        const log = buildChangeLog(record, listed.get(record.id) ?? [], source.keys);
+        return { record, log: (skipsGaps && (await afterGap(log, source))) || log };
+      });
+    const [furthest] = (await Promise.all(logs)).sort(
+      (a, b) => b.log.end.revision - a.log.end.revision,
+    );
     return furthest ? await readLogEnd(furthest.record, furthest.log, source) : null;
   } catch (error) {
     return nullIfDamaged(error);
   }
+}
+
+/** Returns the log as if it had only its last segment, or null unless that is its own, after a gap. */
+async function afterGap(log: StoredChangeLog, source: SegmentSource) {
+  const last = log.listed.find((segment) => segment.last === log.last);
+  if (last === undefined || log.breaks.map(({ kind }) => kind).join() !== 'missing') return null;
+  const ends = await readSegmentEnds(last, source).catch(nullIfDamaged);
+  if (ends?.snapshot !== log.start.snapshotId) return null;
+  return { ...log, segments: [last], end: { revision: last.last, mark: last.after } };
 }
 
 export function nullIfDamaged(error: unknown): null {

@@ -205,7 +205,8 @@ async function lastStoredChanges(
   const mayHaveLogs = config.backupDelayMs !== null || trigger === 'request';
   const changeLogs = await listLatestChangeLogs(objects, mayHaveLogs ? records : [], { signal });
   // One unreadable object must not prevent all later snapshots.
-  const storedEnd = await readHistoryEnd(records, changeLogs, { objects, keys, signal }).catch(
+  const source = { objects, keys, signal };
+  const storedEnd = await readHistoryEnd(records, changeLogs, source, { skipsGaps: true }).catch(
     () => null,
   );
   const upTo = lastRevisionIn([...changeLogs.values()].flat());

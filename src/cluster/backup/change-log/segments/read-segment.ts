@@ -172,7 +172,7 @@ export async function hashBefore(
   throw missingHeaderError();
 }
 
-export type SegmentEnds = SegmentFooter & Pick<SegmentHeader, 'before'>;
+export type SegmentEnds = SegmentFooter & Pick<SegmentHeader, 'before' | 'snapshot'>;
 
 /** Reads a whole segment, but parses only its first and last line. Throws like `readSegment`. */
 export async function endsOfSegment(
@@ -191,7 +191,7 @@ export async function endsOfSegment(
   if (line?.kind !== 'footer') throw corruptError('it is truncated');
   if (line.footer.last !== name.last || !line.footer.after.startsWith(name.after))
     throw corruptError('it contains different revisions');
-  return { ...line.footer, before: header.before };
+  return { ...line.footer, before: header.before, snapshot: header.snapshot };
 }
 
 interface PendingRevision extends StoredRevision {
