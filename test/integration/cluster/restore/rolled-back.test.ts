@@ -31,7 +31,9 @@ test('after a disk is reverted, written to and lost, the latest writes are resto
   cluster.start();
   await cluster.isHealthy();
   const markerFile = join(directory, 'e2d.store.json');
-  await shelf.hasSnapshot(await fill(node.gateway, 100, 'abandoned'));
+  const known = await shelf.hasSnapshot(await fill(node.gateway, 100, 'abandoned'));
+  // Without the marker, only a snapshot that the node has recorded identifies the backup store.
+  await waitForMarkers(cluster, known);
   const markerContent = readFileSync(markerFile, 'utf8');
   rmSync(markerFile);
   const abandoned = await shelf.hasSnapshot(await fill(node.gateway, 100, 'abandoned, too'));
