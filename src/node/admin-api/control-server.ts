@@ -5,7 +5,7 @@ import { option, words } from '../../../machines/advice/wording.ts';
 import { explainDiskError } from '../../base/errors/disk-errors.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import { isToken, tokenPathOf, writeToken } from './control-token.ts';
-import { serveJsonRequest } from './line-exchange.ts';
+import { exchangeLimits, serveJsonRequest } from './line-exchange.ts';
 import { type ErrorResponse, refusal } from './refusal.ts';
 import { type ControlMethods, type Gate, type Service, serveLine } from './requests.ts';
 
@@ -19,6 +19,8 @@ export interface ControlServer {
 }
 
 const maxConnections = 64;
+/** `flushBackup` may take 45 s. */
+const limits = { ...exchangeLimits, answerMs: 60_000 };
 
 /**
  * Serves the admin API on a Unix socket that only its owner can open. A request is one line of
@@ -41,8 +43,10 @@ export async function serveControl(
   const server = createServer((socket) => {
     connections.add(socket);
     socket.on('close', () => connections.delete(socket));
-    serveJsonRequest(socket, (line) =>
-      serveLine(line, { kind: 'local' }, { service, gate: checkAccess }),
+    serveJsonRequest(
+      socket,
+      (line) => serveLine(line, { kind: 'local' }, { service, gate: checkAccess }),
+      limits,
     );
   });
   server.maxConnections = maxConnections;

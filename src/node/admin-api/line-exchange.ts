@@ -9,6 +9,8 @@ export interface ExchangeLimits {
   readonly idleMs: number;
   /** The timeout from the start of the connection to the last byte of the response. */
   readonly wholeMs: number;
+  /** If set, this limit replaces the other two once the request has arrived. */
+  readonly answerMs?: number;
 }
 
 export const exchangeLimits: ExchangeLimits = {
@@ -37,11 +39,11 @@ export function serveJsonRequest(
 export function serveRequest(
   socket: Socket,
   handleRequest: (line: string) => Promise<string | StreamedResponse>,
-  { requestBytes, idleMs, wholeMs }: ExchangeLimits,
+  { requestBytes, idleMs, wholeMs, answerMs }: ExchangeLimits,
 ): void {
   const chunks: Buffer[] = [];
   let size = 0;
-  const totalTimer = setTimeout(() => socket.destroy(), wholeMs);
+  let totalTimer = setTimeout(() => socket.destroy(), wholeMs);
   socket.setTimeout(idleMs, () => socket.destroy());
   socket.on('close', () => clearTimeout(totalTimer));
   // A client that disconnects early affects only its own connection.
@@ -64,6 +66,11 @@ export function serveRequest(
   }
 
   async function reply(line: string): Promise<void> {
+    if (answerMs !== undefined) {
+      clearTimeout(totalTimer);
+      totalTimer = setTimeout(() => socket.destroy(), answerMs);
+      socket.setTimeout(answerMs);
+    }
     const response = await handleRequest(line);
     if (socket.destroyed) return;
     if (typeof response === 'string') {
