@@ -18,7 +18,10 @@ export async function runCampaign({ jobs, onResult, signal }: CampaignOptions) {
     while (remaining.length > 0 && !signal?.aborted) {
       let left = jobsPerWorker;
       const next = () => (signal?.aborted || left-- === 0 ? undefined : remaining.shift());
-      await runWorker({ next, onResult });
+      await runWorker({ next, onResult }).catch((error: unknown) => {
+        remaining.length = 0;
+        throw error;
+      });
     }
   };
   await Promise.all(Array.from({ length: count }, runWorkers));
