@@ -85,9 +85,7 @@ export const requestFaults: Readonly<Record<RequestFaultKind, Inject>> = {
     const request = { by: 'ann@db1', member: { id, name }, at };
     void tryOnAnyMember(world, (etcd) => storeDepartureRequest(etcd, request, callOptions));
     const cancelLeave = () => {
-      void tryOnAnyMember(world, (etcd) =>
-        storeDepartureRequest(etcd, { ...request, isOff: true }, callOptions),
-      ).then((isDone) => {
+      void letReturn(world, request.member, at).then((isDone) => {
         if (isDone) world.afterRollback(cancelLeave);
         else world.time.setTimeout(cancelLeave, retryIntervalMs);
       });
@@ -95,6 +93,12 @@ export const requestFaults: Readonly<Record<RequestFaultKind, Inject>> = {
     return cancelLeave;
   },
 };
+
+/** Does what `e2d node return` does. Returns false if no member has stored the request. */
+export function letReturn(world: World, member: { id: string; name: string }, at: Date) {
+  const request = { by: 'ann@db1', member, at, isOff: true } as const;
+  return tryOnAnyMember(world, (etcd) => storeDepartureRequest(etcd, request, callOptions));
+}
 
 async function requestSize(etcd: EtcdEndpoint, size: number, { time }: World): Promise<void> {
   const { record } = await readClusterRequests(etcd, callOptions);

@@ -2,6 +2,7 @@ import type { Remedy } from '../../../../machines/remedy.ts';
 import { stepBetween } from '../../../../machines/versions/version-conflicts.ts';
 import type { E2dError } from '../../../base/errors/e2d-error.ts';
 import { RefusalWithRemedies } from '../../../cluster/recovery/refusals.ts';
+import { letReturn } from '../request-faults.ts';
 import type { World } from '../world.ts';
 import {
   changeGossipKey,
@@ -45,11 +46,19 @@ function commandSteps(
   context: RemedyContext,
 ): Step[] {
   const targets = nodesNamed(on, context);
+  if (args[0] === 'node' && args[1] === 'return') return returnSteps(context);
   if (args[0] !== 'reset') {
     return targets.map((node) => commandStep(args, riskOf(args), { ...context, node }));
   }
   const text = `e2d reset on ${namesOf(targets)}`;
   return [{ text, risk: risks.reset, take: () => resetNodes(context.world, targets) }];
+}
+
+function returnSteps({ node: { machine }, world }: RemedyContext): Step[] {
+  const [id, name] = [machine.identity?.memberId, machine.name];
+  if (!id) return [];
+  const take = async () => void letReturn(world, { id, name }, new Date(world.time.nowMs()));
+  return [{ text: `e2d node return ${name}`, risk: risks.none, take }];
 }
 
 function riskOf([command, argument]: readonly string[]): number {
