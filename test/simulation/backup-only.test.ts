@@ -326,6 +326,7 @@ test.each([
   ['S22: a failed read at the start does not lead to the wrong cluster', 31_943_004],
   ['S6: two writers keep the tested snapshots of each other', 44_000_062],
   ['S40: a wiped cluster of nine keys is lost, although it has passed its revision', 45_000_130],
+  ['S33: a clone is not noticed next to an original that soon goes idle', 31_948_569],
 ])('%s', async (_, seed) => {
   const { violations } = await runBackupScenario(drawBackupScenario(seed));
   expect(violations).toEqual([]);

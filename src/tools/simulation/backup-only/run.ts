@@ -40,15 +40,16 @@ export async function runBackupScenario(scenario: BackupScenario): Promise<Backu
   };
   const points = new ExactPointsChecker(world, report);
   const damage = new DamagedMembersChecker(world, report);
+  const otherClusters = new OtherClustersChecker(world, report);
   const operator = new DamageOperator(world);
   const checkers: readonly BackupChecker[] = [
     new OneHistoryChecker(world, report),
     points,
     damage,
     new LostDataChecker(world, report),
-    new OtherClustersChecker(world, report),
+    otherClusters,
     new CrashLoopChecker(world, report),
-    new CatchUpChecker(world, report),
+    new CatchUpChecker(world, report, otherClusters),
   ];
   world.onStoreChange = (change, writer) => {
     noteHiddenRevert(change, world);

@@ -3,6 +3,7 @@ import type { BackupReader } from '../../../../cluster/backup/listing/backup-rea
 import { openBackup, requesterOf, restore } from '../stored-backup.ts';
 import type { BackupWorld } from '../world.ts';
 import type { BackupChecker, Report } from './backup-checker.ts';
+import type { OtherClustersChecker } from './other-clusters.ts';
 
 /**
  * After the faults, the backup has every write and has passed a restore test. S33: `latest` is the
@@ -11,8 +12,10 @@ import type { BackupChecker, Report } from './backup-checker.ts';
 export class CatchUpChecker implements BackupChecker {
   readonly #world: BackupWorld;
   readonly #report: Report;
+  readonly #otherClusters: OtherClustersChecker;
 
-  constructor(world: BackupWorld, report: Report) {
+  constructor(world: BackupWorld, report: Report, otherClusters: OtherClustersChecker) {
+    this.#otherClusters = otherClusters;
     this.#world = world;
     this.#report = report;
   }
@@ -31,7 +34,7 @@ export class CatchUpChecker implements BackupChecker {
 
   /** Returns false after a violation. Only a refusal or a lineage that lags is a mere delay. */
   async #checkLatest(backup: BackupReader, lineage: string | null): Promise<boolean> {
-    const { isShared, knownRisks, original, lineages, hiddenClone } = this.#world;
+    const { isShared, knownRisks, original } = this.#world;
     const fail: (...violation: Parameters<Report>) => false = (rule, problem) => {
       this.#report(rule, `${lineage ? `the end of lineage ${lineage}` : 'latest'} ${problem}`);
       return false;
@@ -52,8 +55,11 @@ export class CatchUpChecker implements BackupChecker {
       .historiesOf(original.cluster)
       .filter((one) => keyspace !== null && one.has(keyspace));
     if (own.some(({ revision }) => revision === keyspace?.revision)) return true;
-    const writer = isE2dEntry(plan.entry) && lineages.get(plan.entry.record.lineage);
-    if (lineage === null && writer && writer.site === hiddenClone) {
+    if (
+      lineage === null &&
+      isE2dEntry(plan.entry) &&
+      this.#isHiddenClone(plan.entry.record.lineage)
+    ) {
       knownRisks.add('unnoticed-clone');
       return true;
     }
@@ -61,5 +67,14 @@ export class CatchUpChecker implements BackupChecker {
     const problem = `${restored}, and not the cluster's keys at revision ${history.revision}`;
     if (lineage !== null && (own.length > 0 || keyspace === null)) return fail('liveness', problem);
     return fail(mayAsk ? 'S33' : 'S26', problem);
+  }
+
+  /** Without a change log, an original that is idle stores nothing to compare a clone with. */
+  #isHiddenClone(name: string): boolean {
+    const { lineages, hiddenClone, settings, machine } = this.#world;
+    const site = lineages.get(name)?.site;
+    if (site === hiddenClone) return true;
+    if (site?.name !== 'clone' || settings.delayMs !== null) return false;
+    return !this.#otherClusters.canTellClones(name, machine.running?.lineage ?? '');
   }
 }

@@ -43,16 +43,21 @@ export class OtherClustersChecker implements BackupChecker {
     this.#report('S6', `${name} removed ${removed.id}, which is of another cluster`);
   }
 
+  /** Tells whether two lineages have stored backups side by side for long enough. */
+  canTellClones(one: string, other: string): boolean {
+    return this.#overlapMs(one, other) > cloneOverlapMs;
+  }
+
   #mustKeep(victimName: string, ownName: string, isNewest: boolean): boolean {
     const { lineages } = this.#world;
     const [victim, own] = [lineages.get(victimName), lineages.get(ownName)];
     if (victim === undefined || own === undefined || victim.site === own.site) return false;
     const [theirs, ours] = [dataOf(victim), dataOf(own)];
     if (theirs?.hosts[0] !== ours?.hosts[0]) return true;
-    const overlapMs = this.#overlapMs(victimName, ownName);
-    if (theirs?.clusterId !== ours?.clusterId) return overlapMs > otherIdOverlapMs;
+    if (theirs?.clusterId !== ours?.clusterId)
+      return this.#overlapMs(victimName, ownName) > otherIdOverlapMs;
     if (!isNewest) return false;
-    if (overlapMs > cloneOverlapMs && this.#world.hiddenClone === null) return true;
+    if (this.canTellClones(victimName, ownName) && this.#world.hiddenClone === null) return true;
     this.#world.knownRisks.add('unnoticed-clone');
     return false;
   }
