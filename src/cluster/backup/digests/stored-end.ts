@@ -58,14 +58,13 @@ async function recordedProofOf(log: StoredChangeLog, source: SegmentSource): Pro
 
 /**
  * Reads the furthest end among a history's newest snapshot and its listed logs. Returns null if
- * there is no snapshot, or if that end is damaged or needs another key. With `skipsGaps`, the end
- * may be one that no restore reaches. Its digest still shows what etcd must have (S38).
+ * there is no snapshot, or if that end is damaged or needs another key. The end may lie after a
+ * gap, where no restore reaches. Its digest still shows what etcd must have (S38).
  */
 export async function readHistoryEnd(
   newestFirst: readonly SnapshotRecord[],
   listed: ReadonlyMap<string, readonly StoredObject[]>,
   source: SegmentSource,
-  { skipsGaps = false } = {},
 ): Promise<StoredEnd | null> {
   const hasKey = ({ encryptionKeyId }: SnapshotRecord) =>
     encryptionKeyId === null || source.keys.some(({ id }) => id === encryptionKeyId);
@@ -74,7 +73,7 @@ export async function readHistoryEnd(
       .filter((record, index) => index === 0 || (listed.has(record.id) && hasKey(record)))
       .map(async (record) => {
         const log = buildChangeLog(record, listed.get(record.id) ?? [], source.keys);
-        return { record, log: (skipsGaps && (await afterGap(log, source))) || log };
+        return { record, log: (await afterGap(log, source)) ?? log };
       });
     const [furthest] = (await Promise.all(logs)).sort(
       (a, b) => b.log.end.revision - a.log.end.revision,

@@ -184,19 +184,16 @@ async function checkedClusterRecord({
   return cluster;
 }
 
+/** Failures that a retry can get past. A merge removes the segments that a listing has shown. */
+const passingCodes = new Set(['E2D_STORE_UNREACHABLE', 'E2D_STORE_FAILED', 'E2D_STORE_MISSING']);
+
 /**
  * Finds the last stored revision. Call it before asking etcd, so that a lower revision in etcd
  * means a rollback.
  */
 async function lastStoredChanges(
   { config, catalogue, keys }: OpenSnapshots,
-  {
-    seen: listing,
-    lineage,
-    trigger,
-    abandonedId,
-    signal,
-  }: Pick<TakeRequest, 'seen' | 'lineage' | 'trigger' | 'abandonedId' | 'signal'>,
+  { seen: listing, lineage, trigger, abandonedId, hasRunningLog, signal }: TakeRequest,
 ): Promise<Pick<StoredLineageState, 'changes'> & { readonly storedEnd: StoredEnd | null }> {
   const { objects } = catalogue.store;
   const latest = latestHistoryOf(listing.entries, lineage);
@@ -204,11 +201,13 @@ async function lastStoredChanges(
   // An operator's command does not know whether the nodes run continuous backup.
   const mayHaveLogs = config.backupDelayMs !== null || trigger === 'request';
   const changeLogs = await listLatestChangeLogs(objects, mayHaveLogs ? records : [], { signal });
-  // One unreadable object must not prevent all later snapshots.
   const source = { objects, keys, signal };
-  const storedEnd = await readHistoryEnd(records, changeLogs, source, { skipsGaps: true }).catch(
-    () => null,
-  );
+  const storedEnd = await readHistoryEnd(records, changeLogs, source).catch((error: unknown) => {
+    // S38: a snapshot that was not compared hides damage, so it is retried while the change log
+    // stores the writes. Otherwise, one unreadable object must not prevent all snapshots (S30).
+    if (hasRunningLog && error instanceof E2dError && passingCodes.has(error.code)) throw error;
+    return null;
+  });
   const upTo = lastRevisionIn([...changeLogs.values()].flat());
   const differ = latest.some(({ id }) => id === abandonedId);
   return { storedEnd, changes: { upTo, differ } };
