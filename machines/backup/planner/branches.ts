@@ -7,7 +7,7 @@ import type { History } from '../graph/histories.ts';
 import { byHistory, type E2dEntry } from '../snapshot-order.ts';
 import { narrowedTo, tipsOf, withoutSegments } from './chains.ts';
 import { Comparer } from './comparer.ts';
-import { withoutDiverged } from './doubts.ts';
+import { withoutDiverged, withPendingInDoubt } from './doubts.ts';
 import { newestIn, runsOf } from './runs.ts';
 import type { ChangeRange, Requester, StoreContents, Unread } from './types.ts';
 import { hasKeyFor, minLogs } from './view.ts';
@@ -121,7 +121,10 @@ function branchWith(own: readonly Strand[], all: readonly Strand[], whole: Branc
     const tips = own.filter((strand) => strand.entry === entry).map(({ range }) => range.chain.end);
     const log = logs.get(entry.id);
     if (log && tips.length > 0)
-      logs.set(entry.id, withoutSegments(narrowedTo(tips, withoutDiverged(log)), dropped));
+      logs.set(
+        entry.id,
+        withoutSegments(narrowedTo(tips, withoutDiverged(withPendingInDoubt(log))), dropped),
+      );
     else foreign.add(entry);
   }
   const snapshots = whole.history.snapshots.filter((entry) => !foreign.has(entry));

@@ -30,6 +30,17 @@ export function doubtfulEnds(log: ChangeLog): readonly Segment[] {
   return doubtful.filter(({ after }) => !continued.has(after));
 }
 
+/**
+ * S38: a writer rules out a revert without reading etcd's keys, but not a member that has skipped
+ * writes. Once a backup has forked, its `pending` changes may continue the other member's branch.
+ */
+export function withPendingInDoubt(log: ChangeLog): ChangeLog {
+  const coverage = log.coverage.map((record) =>
+    record.kind === 'pending' ? { ...record, kind: 'unverified' as const } : record,
+  );
+  return { ...log, coverage };
+}
+
 export function withoutDoubtful(log: ChangeLog): ChangeLog {
   return withoutSegments(log, doubtfulIn(log));
 }
