@@ -73,7 +73,7 @@ export async function runBackupScenario(scenario: BackupScenario): Promise<Backu
       await operator.act();
       await acceptLoss(world);
     }
-    if (isShort && (await isSettled(world))) {
+    if (isShort && (await isSettled(world, otherClusters))) {
       await points.checkSample();
       break;
     }
@@ -105,10 +105,13 @@ export async function runBackupScenario(scenario: BackupScenario): Promise<Backu
 }
 
 /** Tells whether the client has stopped writing, and the backup has caught up. */
-async function isSettled(world: BackupWorld): Promise<boolean> {
+async function isSettled(
+  world: BackupWorld,
+  otherClusters: OtherClustersChecker,
+): Promise<boolean> {
   if (world.time.nowMs() <= world.original.lastWriteMs) return false;
   const problems: string[] = [];
-  await new CatchUpChecker(world, (rule) => void problems.push(rule)).finish();
+  await new CatchUpChecker(world, (rule) => void problems.push(rule), otherClusters).finish();
   return problems.length === 0;
 }
 
