@@ -301,6 +301,12 @@ export class ContinuousBackup {
     return this.#log?.isFollowing ? this.#log.snapshotId : null;
   }
 
+  /** S30: true while a change log stores the writes, so that a snapshot can wait. */
+  get isStoringWrites(): boolean {
+    const state = this.#log?.isFollowing ? this.#log.state : null;
+    return state !== null && !state.isStuck;
+  }
+
   /** The snapshot whose change log differs from etcd's history; null while none is known. */
   get abandonedId(): string | null {
     return this.#abandonedId;

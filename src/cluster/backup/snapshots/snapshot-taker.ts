@@ -156,9 +156,7 @@ export class SnapshotTaker {
     const { abandonedId } = changes;
     const taking = { ...request, seen: listing, abandonedId, clock, run, onProblem, signal };
     const hasRunningLog =
-      request.trigger === 'interval' &&
-      request.replaces === undefined &&
-      changes.followedId !== null;
+      request.trigger === 'interval' && request.replaces === undefined && changes.isStoringWrites;
     const onScanned = (keys: KeyDigests, from: number) => reader.keep(run, keys, from);
     const save = (extra: Pick<TakeRequest, 'onStarted' | 'onScanned'>) =>
       this.#deps.progress.during(

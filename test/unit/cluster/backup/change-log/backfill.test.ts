@@ -121,6 +121,18 @@ test('S30: a change log that waits for quorum during a snapshot leaves no gap', 
   await gapCloses(store);
 });
 
+test('S30: a snapshot does not wait for a change log whose end cannot be read', async () => {
+  const { store, first } = await behindSnapshot();
+  store.objects.fail('read', 'E2D_STORE_FAILED', { prefix: store.segmentKey(first, 16) });
+  const backup = await writerOf(store);
+  const updates = [];
+  backup
+    .follow({ snapshotId: first.id, endpoint: etcdAt(25) })
+    .subscribe((one) => updates.push(one));
+  await expect.poll(() => updates.at(-1)).toMatchObject({ isStuck: true });
+  expect([backup.followedId, backup.isStoringWrites]).toEqual([first.id, false]);
+});
+
 test('a gap after a damaged segment is reported, and not retried', async () => {
   const { store } = await behindSnapshot();
   for (const key of store.objects.keys.filter((one) => one.includes('-000000000020-')))
