@@ -28,7 +28,7 @@ export interface Evidence {
   readonly dispute?: (Contradiction & { readonly voters: readonly MemberId[] }) | undefined;
   /** etcd has kept running since it last agreed with the backup. */
   readonly isRevertRuledOut?: boolean;
-  /** The only measured member has stopped, so the others were not asked. */
+  /** The only measured member has stopped, and nothing is known about the others. */
   readonly hasStopped?: boolean;
   /** etcd has made other changes than those that are stored. */
   readonly hasOtherChanges?: boolean;
@@ -150,13 +150,15 @@ function judgeRevert(evidence: Evidence): Omit<NewHistory, 'hasMajority'> {
     .filter(({ memberId }) => evidence.damagedIds?.includes(memberId))
     .some((one) => one === source || (one.digest !== null && one.digest === source?.digest));
   if (isExplained || lowerIds.length > 0) return { isRevert: false, isDisputed: true };
-  if (findings.includes('behind')) return { isRevert: true, isDisputed: false };
+  // A member that has skipped writes is behind too, and only the other voters can show that.
+  const isUnasked = evidence.hasStopped === true && findings.length < voters.length;
+  if (findings.includes('behind')) return { isRevert: true, isDisputed: isUnasked };
   const isAlone = measurements.length === 1;
   const areAlike = new Set(measurements.map(({ digest }) => digest)).size === 1;
   const showsHistory = isAlone ? hasOtherChanges === true : areAlike;
   const isRevert = showsHistory && !isRevertRuledOut && !findings.includes('malformed');
   // Several members may be copies of one damaged member, and the missing voter the only intact one.
-  const speaksForAll = (isAlone && !evidence.hasStopped) || findings.length >= voters.length;
+  const speaksForAll = (isAlone && !isUnasked) || findings.length >= voters.length;
   return { isRevert, isDisputed: !(isRevert && speaksForAll) };
 }
 

@@ -66,7 +66,8 @@ export async function finishBackup(
     progress = latest;
   };
   const owner = { lineage: request.lineage, endpoint: stoppedLogSource(data, host.history) };
-  const finishing = { resources, host, request, data, owner, signal: cancelled, onProgress };
+  const [startedMs, signal] = [resources.clock.nowMs(), cancelled];
+  const finishing = { resources, host, request, startedMs, data, owner, signal, onProgress };
   const problem = await within(longestFinishMs, finishing, storeLastWrites).catch(textOf);
   cancelled.throwIfAborted();
   const { revision } = data;
@@ -99,6 +100,7 @@ interface Finishing {
   readonly host: ShutdownHost;
   readonly request: Request;
   readonly signal: AbortSignal;
+  readonly startedMs: number;
   readonly data: StoppedData;
   readonly owner: LogOwner;
   readonly onProgress: (progress: Progress) => void;
@@ -218,7 +220,7 @@ async function settleDoubt(compared: Compared, finishing: Finishing): Promise<Ou
   const position = isBehind && hadQuorum ? await whyBehind(compared, finishing) : null;
   const isUndone = position === 'reverted' || (differs && position !== 'lagging');
   if (isUndone) {
-    return { snapshotBase: { ...end.newest, isUndone } };
+    return { snapshotBase: { ...end.newest, isUndone, areAllBehind: position === 'reverted' } };
   }
   if (!isBehind && (hadQuorum || data.revision > end.revision || !end.isRestorable))
     return { snapshotBase: end.newest };
@@ -234,7 +236,9 @@ async function whyBehind({ end, verdict }: Compared, finishing: Finishing) {
   return within(reportsTimeoutMs, finishing, async ({ resources, host, signal }) => {
     for (;;) {
       const position = await reportedPosition(host, end, { signal });
-      if (position !== null || verdict === 'different') return position;
+      // After a long comparison, a snapshot needs the remaining time.
+      const isLate = resources.clock.nowMs() - finishing.startedMs >= reportsTimeoutMs;
+      if (position !== null || (verdict === 'different' && isLate)) return position;
       await pause(reportsPollMs, resources.clock, signal);
     }
   }).catch(() => null);

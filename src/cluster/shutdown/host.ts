@@ -27,7 +27,10 @@ export type FirstSnapshot = Pick<
  * The newest snapshot of a lineage, or the description of its first. `isUndone` means that the
  * cluster was reverted since, so the next snapshot starts a new history.
  */
-export type SnapshotBase = ((E2dEntry & { readonly isUndone?: true }) | FirstSnapshot) & {
+export type SnapshotBase = (
+  | (E2dEntry & { readonly isUndone?: true; readonly areAllBehind?: boolean })
+  | FirstSnapshot
+) & {
   /** The ID of the etcd process that has stopped. Its peers then need no comparison (S35). */
   readonly run?: string | undefined;
   readonly memberId?: string | null | undefined;

@@ -91,7 +91,8 @@ async function storedPast(
   const logs = await listLatestChangeLogs(source.objects, history, { signal });
   // One unreadable object must not prevent the last snapshot.
   const storedEnd = await readHistoryEnd(history, logs, source).catch(() => null);
-  const judgedBy = { ...source, entries, history, isRevertRuledOut: !base.isUndone };
+  const { isUndone, areAllBehind } = base;
+  const judgedBy = { ...source, entries, history, isRevertRuledOut: !isUndone, areAllBehind };
   return { listing, storedEnd, judgedBy };
 }
 

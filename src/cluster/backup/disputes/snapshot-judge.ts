@@ -35,6 +35,8 @@ export interface SnapshotCase extends SegmentSource {
   readonly isRestored?: boolean;
   /** The last revision of the lineage before that of `history`, if the snapshot starts another. */
   readonly earlierRevision?: number;
+  /** Every voter has stopped, and has reported a revision below the end of the backup. */
+  readonly areAllBehind?: boolean | undefined;
   /** Absent for a member that has stopped. */
   readonly member?: { readonly endpoint: EtcdEndpoint; readonly arbiter: Arbiter } | undefined;
 }
@@ -99,7 +101,7 @@ export async function judgeSnapshot(
 /** Returns null if nothing shows that the snapshot contradicts the backup. */
 async function judgeContradiction(
   { keys, position, end }: Scanned & { readonly end: StoredEnd },
-  { entries, history, isRevertRuledOut, member, ...source }: SnapshotCase,
+  { entries, history, isRevertRuledOut, areAllBehind, member, ...source }: SnapshotCase,
 ): Promise<Omit<Contradiction, 'snapshotId'> | null> {
   const hasOtherKeys = contradicts(keys, end);
   const isLower = position.revision < end.point.revision;
@@ -120,7 +122,7 @@ async function judgeContradiction(
   const judgement = judgeMembers({
     ...evidence,
     isRevertRuledOut,
-    hasStopped: member === undefined,
+    hasStopped: member === undefined && !areAllBehind,
     // Without a difference in the digests, the change log has found one in the changes themselves.
     hasOtherChanges:
       wasBehind ||

@@ -93,6 +93,15 @@ test.each<Given>([
   expect([await run(), saved()]).toMatchObject([{ storedRevision: 95 }, [true]]);
 });
 
+test.each([
+  [[95, 94], true],
+  [[95], false],
+])('S38: the reports %j show that every member is behind: %s', async (reported, areAllBehind) => {
+  const { run, saveStoppedData } = stopped({ verdict: 'different', reported });
+  await run();
+  expect(saveStoppedData.mock.lastCall?.[0]).toMatchObject({ areAllBehind });
+});
+
 test.each<[Given, boolean]>([
   [{ verdict: 'different', hadQuorum: false }, false],
   [{ verdict: 'unknown', reported: [95] }, false],

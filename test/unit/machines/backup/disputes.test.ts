@@ -45,6 +45,8 @@ test.each([
   ['<<<', {}, 'revert'],
   ['<a?', {}, 'revert'],
   ['<', {}, 'revert'],
+  ['<??', { hasStopped: true }, 'dispute or revert'],
+  ['<', { hasStopped: true }, 'revert'],
   ['<a?', { lowerIds: ['0'] }, 'dispute'],
   ['<??', { damagedIds: ['0'] }, 'dispute'],
   ['aaa', {}, 'revert'],
