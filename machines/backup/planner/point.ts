@@ -61,12 +61,8 @@ export function planPoint(
     }
     if (unlisted.length > 0) return { kind: 'unread', logsOf: unlisted };
     outcome = planInBranches(point, earlier, { history, contents }, requester);
-    // S26, S35: an operator chooses unverified changes only by naming their revision.
-    if (outcome.kind === 'plan' && point.kind === 'time') {
-      const pointText = describePointInTime(point);
-      return refuseDoubtful(outcome, { history, contents }, requester, pointText) ?? outcome;
-    }
-    if (outcome.kind !== 'refusal' || outcome.reason === 'forked') return outcome;
+    if (outcome.kind !== 'refusal' || ['forked', 'unverified'].includes(outcome.reason))
+      return outcome;
   }
   if (outcome?.kind !== 'refusal') throw new Error('There is always at least one window.');
   const blocker = whyUnusable(previous, requester);
@@ -108,6 +104,12 @@ function planInBranches(
   const compared = [...between, ...decidingSnapshots(earlier, whole.contents), ...named];
   const branches = branchesOf(whole, requester, compared);
   if ('kind' in branches) return branches;
+  const pointText = describePointInTime(point);
+  // S26, S35: an operator chooses unverified changes only by naming their revision.
+  const refuse = (outcome: Outcome, branch: Branch) =>
+    outcome.kind === 'plan' && point.kind === 'time'
+      ? refuseDoubtful(outcome, branch, requester, pointText)
+      : null;
   const answers: Answer[] = [];
   for (const branch of branches) {
     const { history, contents } = branch;
@@ -118,18 +120,22 @@ function planInBranches(
       : refuseBeforeFirstSnapshot(point, view);
     const outcome = withProvedJoins(found, view, contents);
     if (outcome.kind === 'unread') return outcome;
-    if (branches.length === 1 && point.branch === undefined) return outcome;
+    if (branches.length === 1 && point.branch === undefined)
+      return refuse(outcome, branch) ?? outcome;
     answers.push({ branch, outcome });
   }
   const selected = answers.filter((answer) => isSelected(answer, point));
-  const pointText = describePointInTime(point);
   if (selected.length === 0) {
     const why = `the backup store lists no branch ${point.branch}, or only a part of it.`;
     return refusePoint('gap', { point: pointText, why });
   }
   const plans = selected.filter(({ outcome }) => outcome.kind === 'plan');
   const meant = plans.length > 0 ? plans : selected.slice(0, 1);
-  return chooseBranch(answers, { point: pointText, requester, meant });
+  const chosen = chooseBranch(answers, { point: pointText, requester, meant });
+  const { branch } = meant[0] ?? { branch: whole };
+  const outcome = refuse(chosen, branch);
+  if (outcome === null) return chosen;
+  return chooseBranch(answers, { point: pointText, requester, meant: [{ branch, outcome }] });
 }
 
 function isSelected(answer: Answer, { from, branch }: Point): boolean {

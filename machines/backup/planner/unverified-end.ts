@@ -31,7 +31,7 @@ export function refuseDoubtful(
     atMost: revision - 1,
     atLeast: Infinity,
   });
-  const why = `the backup is verified only up to revision ${verified.revision}. e2d stored ${revisions(verified.revision + 1, revision)} before it could compare etcd with the backup. If the cluster had been reverted just before, restoring them gives data that never existed.`;
+  const why = `the backup is verified only up to revision ${verified.revision}. e2d stored ${revisions(verified.revision + 1, revision)} before it could compare etcd with the backup. If the cluster had been reverted just before, or e2d had read a damaged member, restoring them gives data that never existed.`;
   const unverified = { entry, revision, ...(branch && { branch }) };
   return refusePoint('unverified', { point, why }, [verified, unverified]);
 }

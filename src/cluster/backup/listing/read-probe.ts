@@ -1,7 +1,7 @@
 import type { ChainPoint } from '../../../../machines/backup/change-log-segments.ts';
 import { isBackupDamage } from '../../../../machines/backup/defects.ts';
 import { mayBeOtherHistory } from '../../../../machines/backup/digests.ts';
-import { doubtfulEnds } from '../../../../machines/backup/planner/doubts.ts';
+import { doubtfulEnds, withPendingInDoubt } from '../../../../machines/backup/planner/doubts.ts';
 import type { Probe, ProbeResult } from '../../../../machines/backup/planner/types.ts';
 import { isMissingError } from '../../../adapters/object-stores/store-error.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
@@ -31,21 +31,22 @@ export async function readProbe(
 }
 
 /**
- * S35: a writer can die after its `unverified` record, while another one stores the same changes.
- * Only the footers of that one then show that they are verified.
+ * S35: a writer can die after its `unverified` or `pending` record, while another one stores
+ * the same changes. Only the footers of that one then show that they are verified.
  */
 export async function readClearedPoints(
   log: StoredChangeLog,
   source: SegmentSource,
 ): Promise<readonly ChainPoint[]> {
   const points: ChainPoint[] = [];
-  for (const segment of doubtfulEnds(log)) {
+  const unverified = doubtfulEnds(log);
+  for (const segment of new Set([...unverified, ...doubtfulEnds(withPendingInDoubt(log))])) {
     const ends = await readSegmentEnds(segment, source).catch((error) =>
       lostOrThrow(error, source),
     );
     if (ends === 'lost' || ends.proof === undefined) continue;
     const { since } = ends.proof;
-    if (!mayBeOtherHistory(ends.proof))
+    if (unverified.includes(segment) ? !mayBeOtherHistory(ends.proof) : since === undefined)
       points.push({ revision: segment.last, mark: segment.after });
     else if (since) points.push(new RunningHash({ ...since, digest: since.hash }).point);
   }

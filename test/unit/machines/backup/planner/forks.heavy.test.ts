@@ -299,6 +299,39 @@ test('S35: an unverified branch is not hidden by a longer one', async () => {
   expect((await question()).states).toEqual(['abcdef', 'abc', 'abcx']);
 });
 
+describe('S35: pending changes in a forked backup', () => {
+  async function forked() {
+    const built = await trunk();
+    await built.store.write(built.base, 'abc|def');
+    await built.store.write(built.base, 'abc|x');
+    await built.store.write(built.base, 'abcx|y|z', 'pending');
+    return built;
+  }
+
+  test('are offered last', async () => {
+    const { question } = await forked();
+    expect((await question()).states).toEqual(['abcx', 'abcdef', 'abcxyz']);
+  });
+
+  test('are verified if another writer has stored them with digests', async () => {
+    const { store, base, question } = await trunk();
+    await store.write(base, 'abc|def');
+    await store.write(base, 'abc|x|y');
+    store.note(base, 'abcx', 'pending');
+    expect((await question()).states).toEqual(['abcxy', 'abcdef']);
+  });
+
+  test('are refused for a time, with the last verified point of their own branch', async () => {
+    const { store } = await forked();
+    // The last change was written at second 18.
+    const point = { kind: 'time', timeMs: second(18) } as const;
+    expect(await (await store.reader()).plan(point, seeker)).toMatchObject({
+      message: expect.stringContaining('verified only up to revision 4.'),
+      nearest: [4, 6].map((revision) => ({ revision, branch: expect.any(String) })),
+    });
+  });
+});
+
 test('one history with other boundaries is no fork, and is compared only once', async () => {
   const built = await trunk();
   const { store, base, stateAt } = built;
