@@ -8,6 +8,7 @@ import {
   type VerifiedPoint,
 } from '../../../../machines/backup/digests.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
+import { largest } from '../../../../machines/plain-data.ts';
 import type { StoredObject } from '../../../adapters/object-stores/object-store.ts';
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import { buildChangeLog, type StoredChangeLog } from '../change-log/segments/change-log-layout.ts';
@@ -71,11 +72,16 @@ export async function readHistoryEnd(
   try {
     const logs = newestFirst
       .filter((record, index) => index === 0 || (listed.has(record.id) && hasKey(record)))
-      .map(async (record) => {
-        const log = buildChangeLog(record, listed.get(record.id) ?? [], source.keys);
-        return { record, log: (await afterGap(log, source)) ?? log };
-      });
-    const [furthest] = (await Promise.all(logs)).sort(
+      .map((record) => ({
+        record,
+        log: buildChangeLog(record, listed.get(record.id) ?? [], source.keys),
+      }));
+    const reached = largest(logs.map(({ log }) => log.end.revision));
+    const ends = logs.map(async ({ record, log }) => ({
+      record,
+      log: (log.last > reached && (await afterGap(log, source))) || log,
+    }));
+    const [furthest] = (await Promise.all(ends)).sort(
       (a, b) => b.log.end.revision - a.log.end.revision,
     );
     return furthest ? await readLogEnd(furthest.record, furthest.log, source) : null;
