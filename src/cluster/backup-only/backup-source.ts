@@ -409,13 +409,13 @@ export class BackupSource {
 
   /**
    * S22: if no lineage is known, any endpoint's cluster is backed up. So a failed read must not look
-   * like an empty backup store. It only delays the backup, because it may never succeed (S30).
+   * like a missing lineage. It only delays the backup, because it may never succeed (S30).
    */
   async #storedLineages(signal: AbortSignal): Promise<readonly ExternalLineage[]> {
     const { entries, unknown } = await this.#listStore(signal);
     const lineages = externalLineages(entries);
     const unread = unknown.find(({ isOwn, isBroken }) => isOwn && !isBroken);
-    if (lineages.length > 0 || unread === undefined) return lineages;
+    if (unread === undefined || lineages.some((one) => this.#hadEndpoint(one))) return lineages;
     const nowMs = this.#deps.clock.nowMs();
     this.#unreadSinceMs ??= nowMs;
     if (nowMs - this.#unreadSinceMs >= unreadWaitMs) return lineages;
@@ -425,20 +425,26 @@ export class BackupSource {
     });
   }
 
+  #hadEndpoint({ endpoints }: ExternalLineage): boolean {
+    return endpoints.some((url) => this.#deps.urls.includes(url));
+  }
+
   async #knownCluster(signal: AbortSignal) {
     const { urls } = this.#deps;
     if (this.#current !== null) return this.#membersOf(this.#current);
     this.#storedAtStart ??= await this.#storedLineages(signal);
     // S22: the backup store may be shared, or the operator may have moved on to another cluster.
-    const hadEndpoint = ({ endpoints }: ExternalLineage) => endpoints.some((u) => urls.includes(u));
-    const last = this.#storedAtStart.find(hadEndpoint) ?? this.#storedAtStart[0];
+    const last =
+      this.#storedAtStart.find((one) => this.#hadEndpoint(one)) ?? this.#storedAtStart[0];
     if (last === undefined) return { cluster: null };
     const { clusterId, newest } = last;
     const { members } = newest.record;
     const ofCluster = lineagesOfCluster(last, this.#storedAtStart);
     const isMeant =
-      hadEndpoint(last) &&
-      this.#storedAtStart.filter(hadEndpoint).every((lineage) => ofCluster.includes(lineage));
+      this.#hadEndpoint(last) &&
+      this.#storedAtStart
+        .filter((one) => this.#hadEndpoint(one))
+        .every((lineage) => ofCluster.includes(lineage));
     // S40: the alarm continues across a restart, also while etcd is down.
     if (isMeant) this.#losses.note(last.snapshots, last.name);
     const memberUrls = isMeant ? usableMemberUrls(members, urls) : [];

@@ -127,6 +127,15 @@ test('S22: a new process learns from the backup store which cluster to back up',
   await expect(connect()).rejects.toThrow('another cluster (c2) than the backup (c1)');
 });
 
+test('S22: in a shared backup store, a new process waits for a record that it cannot read', async () => {
+  const { store, connect } = sourceOf('c2');
+  const { id } = store.snapshot(10, { external });
+  const other = { clusterId: 'c2', endpoints: ['elsewhere'], sequence: 2 };
+  store.snapshot(20, { lineage: 'elm', external: other });
+  store.objects.fail('read', 'E2D_STORE_FAILED', { prefix: id });
+  await expect(connect()).rejects.toThrow('Cannot tell yet which cluster');
+});
+
 test.each([
   [external.endpoints, true],
   [['another cluster'], false],
