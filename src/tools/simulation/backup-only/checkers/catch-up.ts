@@ -71,10 +71,10 @@ export class CatchUpChecker implements BackupChecker {
 
   /** Without a change log, an original that is idle stores nothing to compare a clone with. */
   #isHiddenClone(name: string): boolean {
-    const { lineages, hiddenClone, settings, machine } = this.#world;
+    const { lineages, hiddenClone, settings } = this.#world;
     const site = lineages.get(name)?.site;
     if (site === hiddenClone) return true;
     if (site?.name !== 'clone' || settings.delayMs !== null) return false;
-    return !this.#otherClusters.canTellClones(name, machine.running?.lineage ?? '');
+    return this.#otherClusters.hasOutlivedOriginal(name);
   }
 }

@@ -43,9 +43,13 @@ export class OtherClustersChecker implements BackupChecker {
     this.#report('S6', `${name} removed ${removed.id}, which is of another cluster`);
   }
 
-  /** Tells whether two lineages have stored backups side by side for long enough. */
-  canTellClones(one: string, other: string): boolean {
-    return this.#overlapMs(one, other) > cloneOverlapMs;
+  /** Tells whether the original stored nothing more soon after a clone's lineage had begun. */
+  hasOutlivedOriginal(clone: string): boolean {
+    const { lineages, original } = this.#world;
+    const { fromMs = 0, toMs = 0 } = this.#activity.get(clone) ?? {};
+    return [...this.#activity]
+      .filter(([name]) => lineages.get(name)?.site === original)
+      .every(([, own]) => own.toMs <= Math.min(toMs, fromMs + cloneOverlapMs));
   }
 
   #mustKeep(victimName: string, ownName: string, isNewest: boolean): boolean {
@@ -54,10 +58,10 @@ export class OtherClustersChecker implements BackupChecker {
     if (victim === undefined || own === undefined || victim.site === own.site) return false;
     const [theirs, ours] = [dataOf(victim), dataOf(own)];
     if (theirs?.hosts[0] !== ours?.hosts[0]) return true;
-    if (theirs?.clusterId !== ours?.clusterId)
-      return this.#overlapMs(victimName, ownName) > otherIdOverlapMs;
+    const overlapMs = this.#overlapMs(victimName, ownName);
+    if (theirs?.clusterId !== ours?.clusterId) return overlapMs > otherIdOverlapMs;
     if (!isNewest) return false;
-    if (this.canTellClones(victimName, ownName) && this.#world.hiddenClone === null) return true;
+    if (overlapMs > cloneOverlapMs && this.#world.hiddenClone === null) return true;
     this.#world.knownRisks.add('unnoticed-clone');
     return false;
   }
