@@ -165,7 +165,7 @@ function safetyCheckers(draft: ClusterSettings, world: () => World): readonly Ch
     new BackupLifetimeChecker(world),
     new NewLineageChecker(),
     new EffectReasonChecker(),
-    new UnrelatedClusterChecker(),
+    new UnrelatedClusterChecker(world),
     new ServedWritesChecker(),
     new BackgroundTasksChecker(world),
   ];

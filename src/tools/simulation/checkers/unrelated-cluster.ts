@@ -10,9 +10,19 @@ import type { Checker, Violation } from './checker.ts';
  */
 export class UnrelatedClusterChecker implements Checker {
   readonly violations: Violation[] = [];
+  readonly #world: () => World;
   readonly #modified = new Set<string>();
   /** By cluster, the nodes that had its size as their `-n` while they remembered no cluster. */
   readonly #mistakable = new Map<string, Set<string>>();
+
+  constructor(world: () => World) {
+    this.#world = world;
+  }
+
+  /** A node can join between two checks. */
+  stepped(): void {
+    this.#findMistakable(this.#world());
+  }
 
   check(world: World): void {
     this.#findMistakable(world);

@@ -110,7 +110,7 @@ test('requests pass over an unrelated etcd at a node’s address, as the command
   inject(world, { ...requestFault('cluster-paused'), machines: [0] });
   inject(world, requestFault('member-leaves'));
   await pass(2_000);
-  const checker = new UnrelatedClusterChecker();
+  const checker = new UnrelatedClusterChecker(() => world);
   checker.finish(world);
   expect(world.strangers.size).toBe(1);
   expect(checker.violations).toEqual([]);

@@ -10,7 +10,7 @@ import { emptyWorld, machineAt, resultOf, settledWorld } from './run-world.ts';
 const clientUrl = 'http://10.0.8.1:2379';
 
 function violationsIn(world: World): readonly string[] {
-  const checker = new UnrelatedClusterChecker();
+  const checker = new UnrelatedClusterChecker(() => world);
   checker.finish(world);
   return checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
 }
@@ -82,4 +82,18 @@ test('a neighbour announces quorum only while it has it', async () => {
   await resultOf(run, endpoint.addMember(['http://10.0.7.1:2380']));
   await run.pass(10_000);
   expect(announced()).toBe('starting');
+});
+
+test('a new node with a matching -n is noticed, although it joins between two checks', async () => {
+  const run = emptyWorld();
+  const { world } = run;
+  const checker = new UnrelatedClusterChecker(() => world);
+  startNeighbourNode(world, { requiredSize: 5, stays: true });
+  await run.pass(5_000);
+  machineAt(world, 0).wrongSize = 5;
+  checker.stepped();
+  machineAt(world, 0).wrongSize = null;
+  await resultOf(run, world.etcd.endpoint('10.0.0.1', clientUrl).put('/_e2d/membership/lock', '1'));
+  checker.finish(world);
+  expect([checker.violations, [...world.knownRisks]]).toEqual([[], ['joined-unrelated-cluster']]);
 });
