@@ -47,6 +47,8 @@ function commandSteps(
 ): Step[] {
   const targets = nodesNamed(on, context);
   if (args[0] === 'node' && args[1] === 'return') return returnSteps(context);
+  // The operator does not resize a cluster to suit a node with the wrong `-n`.
+  if (args[0] === 'cluster' && args.includes('--size')) return [];
   if (args[0] !== 'reset') {
     return targets.map((node) => commandStep(args, riskOf(args), { ...context, node }));
   }
