@@ -127,16 +127,18 @@ export function rankSources(facts: RecoveryFacts): RankedSources {
   const stored = lineageOfSnapshots(facts);
   const own = snapshots.filter((one) => one.lineage === stored);
   const history = largest(own.map(({ ordinal }) => ordinal));
-  const checked = all.map((source) => ({
-    source,
-    excludedBecause:
-      whySourceIsUnusable(source, { ...facts, stored }) ?? rolledBackReason(source, history),
-  }));
+  const checked = excludeLaggingLearners(
+    all.map((source) => ({
+      source,
+      excludedBecause:
+        whySourceIsUnusable(source, { ...facts, stored }) ?? rolledBackReason(source, history),
+    })),
+  );
   const usable = checked.filter(({ excludedBecause }) => excludedBecause === null);
   const [first] = mostCompleteFirst(usable);
   const highest = first === undefined ? 0 : (revisionOf(first.source) ?? 0);
   // The files of a member that is not serving may show a lower revision than its log contains.
-  const reached = Math.max(highest, facts.reached ?? 0);
+  const reached = Math.max(highest, facts.reached ?? 0, highestRejected(facts));
   const known = checked.map(({ source, excludedBecause }): RankedSource => {
     const maxRevision = isAtRest({ source }) && !isSalvaged(source) ? highest : reached;
     const lost = lossOf(source, { lineage: facts.lineage, highest: maxRevision });
@@ -151,6 +153,29 @@ export function rankSources(facts: RecoveryFacts): RankedSources {
     lineage: facts.lineage,
     highest: reached,
   };
+}
+
+/** A learner may still be receiving the data, so it counts only if it is ahead of the others. */
+function excludeLaggingLearners(checked: readonly Checked[]): readonly Checked[] {
+  const isUsable = ({ excludedBecause }: Checked) => excludedBecause === null;
+  const isOfLearner = ({ source }: Ranked) =>
+    source.kind === 'survivor' && isLearner(source.survivor);
+  const [best] = mostCompleteFirst(checked.filter((one) => isUsable(one) && !isOfLearner(one)));
+  const isAhead = ({ source }: Ranked) =>
+    best !== undefined && (revisionOf(source) ?? 0) > (revisionOf(best.source) ?? 0);
+  return checked.map((one) =>
+    isUsable(one) && isOfLearner(one) && !isAhead(one)
+      ? { ...one, excludedBecause: 'it is a learner, and its data may be incomplete' }
+      : one,
+  );
+}
+
+/** Data that etcd rejects is not proposed, but it shows how far the cluster had come. */
+function highestRejected({ survivors, clusterId }: RecoveryFacts): number {
+  const rejected = survivors.filter(
+    ({ damage, status }) => damage === 'unexplained' && status?.clusterId === clusterId,
+  );
+  return largest(rejected.map(({ status }) => status?.revision ?? 0));
 }
 
 function mostCompleteFirst<T extends Ranked>(usable: readonly T[]): readonly T[] {
@@ -189,7 +214,7 @@ function lineageOfSnapshots({ lineage, parentLineage, ...facts }: RecoveryFacts)
   const { survivors, snapshots, clusterId } = facts;
   const hasOwnSource =
     snapshots.some((one) => one.lineage === lineage) ||
-    survivors.some((one) => survivorDataProblem(one, clusterId) === null);
+    survivors.some((one) => survivorDataProblem(one, clusterId) === null && !isLearner(one));
   return hasOwnSource ? lineage : (parentLineage ?? lineage);
 }
 
@@ -212,8 +237,7 @@ function survivorDataProblem(
   }
   if (damage === 'unexplained') return 'etcd rejects it, although its files are readable';
   // A cluster that has served has written at least its cluster record.
-  if (status.revision !== null && status.revision <= 1) return 'it has no data yet';
-  return status.isLearner ? 'it is a learner, and its data may be incomplete' : null;
+  return status.revision !== null && status.revision <= 1 ? 'it has no data yet' : null;
 }
 
 function whySourceIsUnusable(
@@ -251,6 +275,12 @@ function revisionOf(source: Source): number | null {
 
 interface Ranked {
   readonly source: Source;
+}
+
+type Checked = Pick<RankedSource, 'source' | 'excludedBecause'>;
+
+function isLearner({ status }: Survivor): boolean {
+  return status?.isLearner === true;
 }
 
 function isAtRest({ source }: Ranked): boolean {

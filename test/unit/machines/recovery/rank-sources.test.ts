@@ -143,6 +143,25 @@ describe('the best recovery source', () => {
     expect(rank([broken, rejected], [snapshot('s')]).best?.source.kind).toBe('snapshot');
   });
 
+  test('S15: loses the revisions that only rejected data on another node has', () => {
+    const rejected = (clusterId: string) =>
+      ({ ...survivor('b', { isAtRest: true, clusterId }), damage: 'unexplained' }) as const;
+    expect(rank([rejected('c1')], [snapshot('s')]).best?.lost).toEqual({ from: 851, to: 900 });
+    expect(rank([rejected('c9')], [snapshot('s')]).best?.lost).toBeNull();
+  });
+
+  test('S15: is a learner only if it is ahead of the other sources', () => {
+    const learner = survivor('a', { isLearner: true });
+    const ranked = rank([learner, survivor('b', { revision: 899 })], [snapshot('s')]);
+    expect(namesOf(ranked)).toEqual(['a', 'b', 's']);
+    expect(ranked.sources.map(({ lost }) => lost?.from)).toEqual([undefined, 900, 851]);
+    expect(namesOf(rank([learner, survivor('b')], []))).toEqual(['b', 'a']);
+    expect(rank([learner], []).best).toBeNull();
+    const known = { clusterId: 'c1', lineage: 'l2', parentLineage: 'l1' };
+    const restored = rankSources({ survivors: [learner], snapshots: [snapshot('s')], ...known });
+    expect(namesOf(restored)).toEqual(['a', 's']);
+  });
+
   test.each([4, 0])(
     'is a database with a damaged WAL only if it has a higher revision (term %i)',
     (raftTerm) => {
@@ -168,7 +187,7 @@ describe('the best recovery source', () => {
     expect(withVoter.sources[1]?.excludedBecause, 'a voter has it all').toBe(
       'this snapshot is from lineage l1',
     );
-    const own = snapshot('own', { lineage: 'l2', revision: 3 });
+    const own = snapshot('own', { lineage: 'l2', revision: 800 });
     const saved = rankSources({ survivors: joining, snapshots: [older, own], ...known });
     expect(saved.best?.source).toMatchObject({ snapshot: { id: 'own' } });
   });
