@@ -315,21 +315,26 @@ function firstRival(facts: PlanFacts, plan: BootstrapPlan): Peer | undefined {
 }
 
 /**
- * S15: tells whether a coordinator launched a multi-node plan that never succeeded, as the
- * operator's rebuild shows. That coordinator has nothing left to cancel.
+ * S15: tells whether a coordinator launched a plan that never succeeded, as the operator's rebuild
+ * shows. A plan of one node can fail only by losing its data. Nothing is left to cancel.
  */
-function isStranded({ plan: vote }: Peer, { snapshot }: BootstrapPlan): boolean {
-  const isMultiNode = (vote?.proposal?.nodeIds.length ?? 0) > 1;
-  return snapshot?.isRebuild === true && vote?.stage === 'launched' && isMultiNode;
+function isStranded(peer: Peer, { snapshot }: BootstrapPlan): boolean {
+  const isMultiNode = (peer.plan?.proposal?.nodeIds.length ?? 0) > 1;
+  const hasFailed = isMultiNode || waitsWithoutItsData(peer);
+  return snapshot?.isRebuild === true && peer.plan?.stage === 'launched' && hasFailed;
 }
 
 /**
  * Tells whether a coordinator still announces the plan that created this node's cluster, although it
  * has lost that data too. It keeps that plan for as long as it waits, and has nothing to cancel.
  */
-function createdLostCluster({ plan, data, status }: Peer, { identity }: PlanFacts): boolean {
-  const isWaiting = data === 'lost' && status === 'surveying';
-  return isWaiting && plan?.stage === 'launched' && plan.id === identity.lineage;
+function createdLostCluster(peer: Peer, { identity }: PlanFacts): boolean {
+  const { plan } = peer;
+  return waitsWithoutItsData(peer) && plan?.stage === 'launched' && plan.id === identity.lineage;
+}
+
+function waitsWithoutItsData({ data, status }: Peer): boolean {
+  return data === 'lost' && status === 'surveying';
 }
 
 function byPrecedence(a: Peer, b: Peer): number {
