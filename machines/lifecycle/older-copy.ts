@@ -8,6 +8,7 @@ import { decideAdmission } from './admission.ts';
 import type { CitedFacts, Decision } from './decision.ts';
 import { remediesAfterEtcdutl } from './etcdutl-restore.ts';
 import { cite, type LifecycleFacts, namesOf } from './lifecycle-facts.ts';
+import { askForTrust, askForUser } from './tls-mismatch.ts';
 
 export type ReadableData = Extract<OwnData, { readonly kind: 'readable' }>;
 
@@ -97,7 +98,8 @@ export function decideWithOlderData(facts: LifecycleFacts): Decision | null {
     `this node's data is an older copy: its raft log ends at entry ${cited.logEnd} instead of ` +
     `${reached}`;
   if (answer.kind !== 'answers') {
-    return mayVoteAgain(facts) ? null : waitForMissingEntries(facts, message, cited);
+    if (mayVoteAgain(facts)) return null;
+    return askForTrust(facts) ?? askForUser(facts) ?? waitForMissingEntries(facts, message, cited);
   }
   const decision = decideAdmission(facts, answer);
   if (decision.kind !== 'act') return decision;

@@ -947,16 +947,22 @@ test.each([
   expect(outcomeOf(facts)).toBe('wait S2');
 });
 
-test('S28: a node with damaged data that missed a CA rotation is told to get new certificates', () => {
-  const running = peer('b', { status: 'running', data: 'readable', clusterId: 'c1' });
-  const facts = lifecycleFacts({
-    identity: known,
-    data: { kind: 'unreadable', problem: 'the database is damaged' },
-    peers: [running],
-    answer: { kind: 'silent', distrusted: [running.clientUrl] },
-  });
-  expect(decide(facts)).toMatchObject({ remedies: [{ action: 'replace-certificates' }] });
-});
+test.each([
+  ['damaged', { kind: 'unreadable', problem: 'the database is damaged' }],
+  ['older', older],
+] as const)(
+  'S28: a node with %s data that missed a CA rotation is told to get new certificates',
+  (_, data) => {
+    const running = peer('b', { status: 'running', data: 'readable', clusterId: 'c1' });
+    const facts = lifecycleFacts({
+      identity: known,
+      data,
+      peers: [running],
+      answer: { kind: 'silent', distrusted: [running.clientUrl] },
+    });
+    expect(decide(facts)).toMatchObject({ remedies: [{ action: 'replace-certificates' }] });
+  },
+);
 
 test('S28: a removed member that missed a CA rotation is told to get new certificates', () => {
   const running = peer('b', { status: 'running', data: 'readable', clusterId: 'c1' });
