@@ -126,7 +126,17 @@ function currentClusters(world: World): readonly ClusterId[] {
   const serving = servingClusters(world);
   if (serving.length > 0) return serving;
   const written = new Set(world.acknowledged.map(({ clusterId }) => clusterId));
-  return world.clusterIds.filter((id) => written.has(id)).slice(-1);
+  const newest = world.clusterIds.filter((id) => written.has(id)).slice(-1);
+  return [...newest, ...unfinishedRollbacks(world).filter((id) => !written.has(id))];
+}
+
+/** The operator has confirmed the loss of a rollback, also if its cluster has not served yet. */
+function unfinishedRollbacks({ machines }: World): readonly ClusterId[] {
+  return machines.flatMap(({ identity, disk: { data } }) => {
+    const { replaces, isRebuild } = identity?.plan?.plan.snapshot ?? {};
+    const isInstalled = identity?.plan?.stage === 'launched' && data !== null;
+    return isInstalled && replaces !== undefined && !isRebuild ? [data.clusterId] : [];
+  });
 }
 
 /** When two clusters serve, the operator may keep either of them. */
