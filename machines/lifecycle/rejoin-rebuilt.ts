@@ -53,9 +53,14 @@ export function waitForOwnPeers(
     .filter(({ clusterId, liveness }) => clusterId === own && liveness === 'alive')
     .filter(({ data, withstands }) => withstands === true && data !== 'lost' && data !== 'none');
   if (clusterPeers.length === 0) return null;
+  // A peer that can run etcd names the choice in its own status.
+  const on = clusterPeers.map(({ name }) => name);
+  const giveUp = `If cluster ${clusterId} is the one in use, move the directory "member" out of the data directory on ${namesOf(clusterPeers)}.`;
+  const areDamaged = clusterPeers.every((peer) => peer.data === 'unreadable');
   return {
     kind: 'wait',
     rule: 'S15',
+    ...(areDamaged && advise(takeAction('move-data-aside', giveUp, on))),
     reason:
       `cluster ${clusterId} is reachable, but this node belonged to cluster ${own}, where ` +
       `${namesOf(clusterPeers)} had quorum at the same time. Waiting for an operator to ` +
