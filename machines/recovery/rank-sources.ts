@@ -113,7 +113,7 @@ export interface RecoveryFacts {
  * does not show this, because a member may know of a later term and still lack earlier entries.
  * Term and then index only break ties between sources with the same revision.
  *
- * If no survivor is serving, the logs are compared by their last entry, committed or not. As in
+ * If no voter is serving, the logs are compared by their last entry, committed or not. As in
  * raft, the term of that entry decides first, and then its index.
  *
  * S1: a survivor whose revision is unknown may have the most data, so nothing is proposed.
@@ -181,7 +181,8 @@ function highestRejected({ survivors, clusterId }: RecoveryFacts): number {
 function mostCompleteFirst<T extends Ranked>(usable: readonly T[]): readonly T[] {
   const byRevision = usable.toSorted(byCompleteness(rankOf));
   const lacksTerm = ({ source }: Ranked) => isSalvaged(source) && logOf(source)[0] === 0;
-  if (!usable.some(isAtRest) || usable.some(isServing) || usable.some(lacksTerm)) return byRevision;
+  if (!usable.some(isAtRest) || usable.some(isServingVoter) || usable.some(lacksTerm))
+    return byRevision;
   const byLog = usable.toSorted(byCompleteness(rankOfLog));
   const [head] = byLog;
   if (head === undefined) return byLog;
@@ -291,8 +292,10 @@ function isSalvaged(source: Source): boolean {
   return source.kind === 'survivor' && source.survivor.damage !== undefined;
 }
 
-function isServing({ source }: Ranked): boolean {
-  return source.kind === 'survivor' && source.survivor.status?.isAtRest === false;
+/** A learner answers without quorum, and so does not show that the logs of the others are old. */
+function isServingVoter({ source }: Ranked): boolean {
+  if (source.kind !== 'survivor') return false;
+  return source.survivor.status?.isAtRest === false && !isLearner(source.survivor);
 }
 
 function byCompleteness(rank: (source: Source) => readonly number[]) {

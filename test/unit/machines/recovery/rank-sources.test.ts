@@ -150,6 +150,13 @@ describe('the best recovery source', () => {
     expect(rank([rejected('c9')], [snapshot('s')]).best?.lost).toBeNull();
   });
 
+  test('S15: is not an old leader with uncommitted entries, because a learner answers', () => {
+    const learner = survivor('a', { isLearner: true, raftTerm: 5, index: 1_010, revision: 910 });
+    const oldLeader = survivor('b', { isAtRest: true, index: 1_100, revision: 1_000 });
+    const voter = survivor('c', { isAtRest: true, raftTerm: 5 });
+    expect(namesOf(rank([learner, oldLeader, voter], []))).toEqual(['a', 'c', 'b']);
+  });
+
   test('S15: is a learner only if it is ahead of the other sources', () => {
     const learner = survivor('a', { isLearner: true });
     const ranked = rank([learner, survivor('b', { revision: 899 })], [snapshot('s')]);
