@@ -1,5 +1,5 @@
 import { isBackupOnly } from '../backup-only/decisions.ts';
-import { isWithstood } from '../lifecycle/ancestry.ts';
+import { descendsFromAny } from '../lifecycle/ancestry.ts';
 import { takeoverOf } from '../lifecycle/clean-shutdown.ts';
 import { rivalsOf } from '../lifecycle/rival-clusters.ts';
 import { isBoundByRollback } from '../lifecycle/rollback.ts';
@@ -31,7 +31,7 @@ function mayStepDown(context: BackupContext): boolean {
   const { shutdownCheck, identity } = context;
   const isUnchecked = shutdownCheck?.kind === 'pending' || shutdownCheck?.kind === 'unreachable';
   if (isUnchecked || takeoverOf(context) !== null) return true;
-  return rivalsOf(context).some((rival) => !isWithstood(rival, identity));
+  return rivalsOf(context).some((rival) => !descendsFromAny(rival, identity.withstood ?? []));
 }
 
 /** The next attempt waits for the next read of the backup store. */

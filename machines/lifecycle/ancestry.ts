@@ -121,18 +121,9 @@ export function descendsFrom(
   return lineage !== null && (parentLineage === lineage || kin.includes(ancestorHash(lineage)));
 }
 
-/**
- * S15: tells whether this node has refused to step down for a lineage, or for one of its ancestors.
- * A successor of our own lineage shares our ancestors, so these do not count against it.
- */
-export function isWithstood(
-  other: Ancestry,
-  own: Restored & Pick<Identity, 'lineage' | 'withstood'>,
-): boolean {
-  const ours = descentOf(own);
-  return (own.withstood ?? [])
-    .filter((lineage) => !(descendsFrom(other, ours) && descendsFrom(ours, { lineage })))
-    .some((lineage) => other.lineage === lineage || descendsFrom(other, { lineage }));
+/** Tells whether a lineage is one of these, or descends from one. */
+export function descendsFromAny(one: Ancestry, lineages: readonly string[]): boolean {
+  return lineages.some((lineage) => one.lineage === lineage || descendsFrom(one, { lineage }));
 }
 
 function mergeAncestors(all: readonly Ancestor[]): readonly Ancestor[] {

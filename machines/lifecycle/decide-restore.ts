@@ -10,8 +10,8 @@ import { namedPoint } from '../suggested-command.ts';
 import {
   ancestorsOf,
   areRivalReplacements,
+  descendsFromAny,
   descentOf,
-  isWithstood,
   lineageOfNode,
   wasDiscardedFor,
 } from './ancestry.ts';
@@ -95,7 +95,7 @@ type ReachableCluster = Pick<ReachableAnswer, 'clusterId' | 'record'>;
  */
 export function isRebuiltFrom(own: Remembered, { clusterId, record }: ReachableCluster): boolean {
   if (record === null || clusterId === own.clusterId) return false;
-  if (isWithstood(descentOf(record), own)) return false;
+  if (descendsFromAny(descentOf(record), own.withstood ?? [])) return false;
   if (ancestorsOf(record).some(({ lineage }) => lineage === lineageOfNode(own))) return true;
   // A freshly restored node has no cluster yet, so the cluster that answers may be its own.
   const isSettled = own.lineage !== null && !wasDiscardedFor(own, record.lineage);

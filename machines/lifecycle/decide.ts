@@ -49,6 +49,7 @@ import {
 import { decideNewAddress } from './new-address.ts';
 import { decideWithFormerData, decideWithOlderData, describeOlderCopy } from './older-copy.ts';
 import {
+  askAboutWithstood,
   rejoinAfterFailedRollback,
   rejoinRebuilt,
   waitForOwnPeers,
@@ -83,6 +84,7 @@ export function decide(given: LifecycleFacts): Decision {
     (facts.data.kind === 'readable' ? decideWithData(facts) : null) ??
     (facts.answer.kind === 'answers' ? decideWithReachableCluster(facts, facts.answer) : null) ??
     (facts.answer.kind === 'several' ? askWhichCluster(facts, facts.answer.clusters) : null) ??
+    askAboutWithstood(given) ??
     waitForAllClusters(facts) ??
     decideAlone(facts)
   );

@@ -53,14 +53,9 @@ export function waitForOwnPeers(
     .filter(({ clusterId, liveness }) => clusterId === own && liveness === 'alive')
     .filter(({ data, withstands }) => withstands === true && data !== 'lost' && data !== 'none');
   if (clusterPeers.length === 0) return null;
-  // A peer that can run etcd names the choice in its own status.
-  const on = clusterPeers.map(({ name }) => name);
-  const giveUp = `If cluster ${clusterId} is the one in use, move the directory "member" out of the data directory on ${namesOf(clusterPeers)}.`;
-  const areDamaged = clusterPeers.every((peer) => peer.data === 'unreadable');
   return {
     kind: 'wait',
     rule: 'S15',
-    ...(areDamaged && advise(takeAction('move-data-aside', giveUp, on))),
     reason:
       `cluster ${clusterId} is reachable, but this node belonged to cluster ${own}, where ` +
       `${namesOf(clusterPeers)} had quorum at the same time. Waiting for an operator to ` +
@@ -68,6 +63,18 @@ export function waitForOwnPeers(
     // `mates` names the peers from this node's own cluster. Event logs record the key.
     facts: cite(facts, { mates: namesOf(clusterPeers) }),
   };
+}
+
+/**
+ * S28: a node never steps down for a cluster that it has withstood, or for one that descends from
+ * it. With damaged data it cannot run etcd either, so it has to name the choice itself.
+ */
+export function askAboutWithstood(facts: LifecycleFacts): Decision | null {
+  const { answer, data, identity } = facts;
+  if (data.kind !== 'unreadable' || answer.kind !== 'answers') return null;
+  const isWithstood =
+    !isRebuiltFrom(identity, answer) && isRebuiltFrom({ ...identity, withstood: [] }, answer);
+  return isWithstood ? askWhichOfTwo(facts, answer) : null;
 }
 
 /** S2: only this node left the cluster. The cluster keeps serving, and this node rejoins it. */

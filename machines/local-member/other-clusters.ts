@@ -1,6 +1,6 @@
 import type { ClusterView } from '../context.ts';
 import type { ClusterAnswer, ErrorInfo, Member } from '../facts.ts';
-import { areRivalReplacements, isWithstood } from '../lifecycle/ancestry.ts';
+import { areRivalReplacements, descendsFromAny } from '../lifecycle/ancestry.ts';
 import { isRebuiltFrom } from '../lifecycle/decide-restore.ts';
 import { applicableAnswer } from '../lifecycle/foreign-nodes.ts';
 import { hasReplacedOurCluster, successorIn } from '../lifecycle/rejoin-rebuilt.ts';
@@ -123,8 +123,10 @@ export function processWasStalled(_: unknown, delayMs: number): boolean {
  * A rival cluster is alive, and this member has already recorded that it will not step down for it.
  */
 export function rivalsAreRecorded(context: MemberContext): boolean {
-  const { identity } = context;
-  return rivalsAreAlive(context) && rivalsOf(context).some((one) => isWithstood(one, identity));
+  const { withstood = [] } = context.identity;
+  return (
+    rivalsAreAlive(context) && rivalsOf(context).some((one) => descendsFromAny(one, withstood))
+  );
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity, Peer, Successor } from '../facts.ts';
-import { descendsFrom, descentOf, isWithstood } from '../lifecycle/ancestry.ts';
+import { descendsFrom, descendsFromAny, descentOf } from '../lifecycle/ancestry.ts';
 
 export interface SuccessorFacts {
   readonly identity: Identity;
@@ -23,7 +23,7 @@ export function successorKnown({ identity, data, peers }: SuccessorFacts): Succe
   }
   const successorPeer = alive
     .filter(({ clusterId }) => clusterId !== null && clusterId !== identity.clusterId)
-    .find((peer) => descendsFrom(peer, own) && !isWithstood(peer, identity));
+    .find((peer) => descendsFrom(peer, own) && !descendsFromAny(peer, identity.withstood ?? []));
   if (!successorPeer?.clusterId) return identity.supersededBy ?? null;
   return { clusterId: successorPeer.clusterId, lineage: successorPeer.lineage };
 }

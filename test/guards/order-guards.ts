@@ -114,7 +114,7 @@ export const orderGuards: readonly Guard[] = [
     guard: 'a member that resisted a rival cluster also resists clusters restored from it',
     prevents: 'Committed writes are discarded because the rival cluster was restored again.',
     file: 'machines/lifecycle/decide-restore.ts',
-    find: 'if (isWithstood(descentOf(record), own)) return false;',
+    find: 'if (descendsFromAny(descentOf(record), own.withstood ?? [])) return false;',
     without: '',
     caughtBy: inRestores('the same, and the rival was restored again in the meantime'),
   },

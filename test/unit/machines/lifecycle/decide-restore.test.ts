@@ -375,13 +375,13 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'act restart-existing S9',
   ],
   [
-    'the same, but the cluster that ours withstood was its own parent',
+    'the same, and our data is damaged',
     {
-      data: readable,
-      identity: { ...known, parentLineage: 'l0', withstood: ['l0'] },
-      answer: clusterAnswer({ record: { ...replacementRecord, ancestors: [{ lineage: 'l0' }] } }),
+      data: { kind: 'unreadable', problem: 'the database is damaged' },
+      identity: { ...known, withstood: ['l2'] },
+      answer: clusterAnswer({ clusterId: 'c3', record: restoredOnceMore }),
     },
-    'act join S15',
+    'ask S15',
   ],
   [
     'data of the lineage that a copy was restored from by hand',
@@ -929,16 +929,6 @@ describe('the restore decision', () => {
     const origin = { requiredSize: 5, voters: [] };
     const { kind, rule } = decide(lifecycleFacts({ peers, origin, store: 'snapshot' }));
     expect(`${kind} ${rule}`).toBe('ask S4');
-  });
-
-  test('S28: a node that waits for a damaged peer, which withstood a rival, names a remedy', () => {
-    const remediesWith = (data: Peer['data']) => {
-      const peers = [peer('b', { data, clusterId: 'c1', lineage: 'l1', withstands: true })];
-      return decide(lifecycleFacts({ identity: known, peers, answer: clusterAnswer() }));
-    };
-    const remedies = [{ action: 'move-data-aside', on: ['b'] }];
-    expect(remediesWith('unreadable')).toMatchObject({ kind: 'wait', remedies });
-    expect(remediesWith('readable')).not.toHaveProperty('remedies');
   });
 
   test.each<[string, Partial<Peer>, string]>([
