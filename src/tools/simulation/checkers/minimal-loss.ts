@@ -1,4 +1,5 @@
 import type { ClusterId } from '../../../../machines/facts.ts';
+import { quorumOf } from '../../../../machines/quorum.ts';
 import { volatilePrefix } from '../../../adapters/etcd/e2d-keys/keys.ts';
 import type { AcknowledgedWrite } from '../etcd/events.ts';
 import { restoredFrom } from '../etcd/restored-data.ts';
@@ -27,6 +28,8 @@ export class MinimalLossChecker implements Checker {
   readonly #world: () => World;
   /** The writes that each restored cluster started with. Its disks may be lost later. */
   readonly #inherited = new Map<ClusterId, ReadonlySet<string>>();
+  /** The clusters of rollbacks that a majority has installed, also if they have not served yet. */
+  readonly #rolledBack = new Set<ClusterId>();
   /** The inventory from when the operator started the repair. */
   #beforeRepair: Inventory | null = null;
   #confirmed: (Inventory & { readonly loss: StatedLoss }) | null = null;
@@ -45,6 +48,7 @@ export class MinimalLossChecker implements Checker {
   }
 
   check({ machines }: World): void {
+    for (const id of installedRollbacks(machines)) this.#rolledBack.add(id);
     for (const { disk } of machines) {
       if (disk.data === null || this.#inherited.has(disk.data.clusterId)) continue;
       const origin = restoredFrom(disk.data);
@@ -81,7 +85,7 @@ export class MinimalLossChecker implements Checker {
     const world = this.#world();
     this.check(world);
     const writes = world.acknowledged.filter(isClientWrite);
-    const histories = currentClusters(world).map((id) =>
+    const histories = currentClusters(world, this.#rolledBack).map((id) =>
       writes.filter((one) => one.clusterId === id || this.#inherited.get(id)?.has(nameOf(one))),
     );
     const hasDamagedValue = world.store !== null && hasUnsettledDamage(world.store, world.damage);
@@ -122,20 +126,21 @@ export class MinimalLossChecker implements Checker {
  * Returns the clusters whose writes count: those that serve, or else the newest one. Writes that an
  * earlier restore discarded are not part of its history.
  */
-function currentClusters(world: World): readonly ClusterId[] {
+function currentClusters(world: World, rolledBack: ReadonlySet<ClusterId>): readonly ClusterId[] {
   const serving = servingClusters(world);
   if (serving.length > 0) return serving;
   const written = new Set(world.acknowledged.map(({ clusterId }) => clusterId));
-  const newest = world.clusterIds.filter((id) => written.has(id)).slice(-1);
-  return [...newest, ...unfinishedRollbacks(world).filter((id) => !written.has(id))];
+  return world.clusterIds.filter((id) => written.has(id) || rolledBack.has(id)).slice(-1);
 }
 
-/** The operator has confirmed the loss of a rollback, also if its cluster has not served yet. */
-function unfinishedRollbacks({ machines }: World): readonly ClusterId[] {
+/** Once a majority has installed a rollback, the old cluster can acknowledge no more writes. */
+function installedRollbacks(machines: World['machines']): readonly ClusterId[] {
   return machines.flatMap(({ identity, disk: { data } }) => {
-    const { replaces, isRebuild } = identity?.plan?.plan.snapshot ?? {};
-    const isInstalled = identity?.plan?.stage === 'launched' && data !== null;
-    return isInstalled && replaces !== undefined && !isRebuild ? [data.clusterId] : [];
+    const { stage, plan } = identity?.plan ?? {};
+    if (data === null || stage !== 'launched' || plan?.snapshot?.replaces === undefined) return [];
+    const installed = machines.filter(({ disk }) => disk.data?.clusterId === data.clusterId);
+    const isMajority = installed.length >= quorumOf(plan.members.length);
+    return isMajority && !plan.snapshot.isRebuild ? [data.clusterId] : [];
   });
 }
 
