@@ -37,7 +37,8 @@ export class SingleLineageChecker implements Checker {
       const parent = restoredFrom(data)?.keyspace.clusterId ?? null;
       this.#origins.set(data.clusterId, { parent });
       if (parent !== null || this.#origins.size === 1) continue;
-      this.#checkEmpty(world, data.clusterId);
+      // e2d did not start an unrelated cluster. Joining one has its own checker.
+      if (!world.strangers.has(data.clusterId)) this.#checkEmpty(world, data.clusterId);
       const witnesses = world.machines.filter((one) => knowsOtherCluster(one, data.clusterId));
       if (witnesses.length > 0) {
         if (!looksLikeFirstStart(world, machine, witnesses)) continue;
