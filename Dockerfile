@@ -2,8 +2,8 @@
 
 # The base image is pinned by tag. To pin it by digest, append @sha256:... to the line below.
 # A release reads only that line, but "docker build" also takes --build-arg BASE. To get the digest:
-#   docker buildx imagetools inspect node:24-bookworm-slim
-ARG BASE=node:24-bookworm-slim
+#   docker buildx imagetools inspect node:26-bookworm-slim
+ARG BASE=node:26-bookworm-slim
 
 # Empty, unless you pass your own etcd, etcdctl and etcdutl with --build-context etcd-binaries=DIR.
 FROM scratch AS etcd-binaries

@@ -10,16 +10,25 @@ updates:
       default-days: 7
     # Each package stays pinned to one version.
     versioning-strategy: increase
-    # e2d supports Node.js 20.19. Rules with update-types do not hold back security updates.
+    # Rules with update-types do not hold back security updates.
     ignore:
-      # Major versions often drop a Node.js release.
-      - dependency-name: "*"
+      # Follows the major version of Node.js.
+      - dependency-name: "@types/node"
         update-types: [version-update:semver-major]
-      # The AWS SDK needs Node.js 22 from January 2027, without a new major version.
-      - dependency-name: "@aws-sdk/*"
-        update-types: [version-update:semver-minor, version-update:semver-patch]
-      - dependency-name: "@smithy/*"
-        update-types: [version-update:semver-minor, version-update:semver-patch]
+      # e2d shares one copy of each with etcd3, gRPC or the cloud SDKs.
+      - dependency-name: cockatiel
+        update-types: [version-update:semver-major]
+      - dependency-name: protobufjs
+        update-types: [version-update:semver-major]
+      - dependency-name: https-proxy-agent
+        update-types: [version-update:semver-major]
+      # Their next minor releases add Apache Arrow and desktop tools, which exceeds the number of
+      # production packages that test/architecture/supply-chain.test.ts allows.
+      - dependency-name: "@azure/*"
+        update-types: [version-update:semver-major, version-update:semver-minor]
+      # The checks use its compiler API, which TypeScript 7 does not have.
+      - dependency-name: typescript
+        update-types: [version-update:semver-major]
 
   - package-ecosystem: github-actions
     directories: [/, /.github/actions/*]
@@ -38,6 +47,6 @@ updates:
     cooldown:
       default-days: 7
     ignore:
-      # The fault tests run on the image's major version of Node.js, so change both together.
+      # package.json requires the image's major version of Node.js, so change both together.
       - dependency-name: node
         update-types: [version-update:semver-major]

@@ -81,7 +81,7 @@ async function getWithEtcd3(id: string): Promise<unknown> {
 
 async function scanWithEtcd3(): Promise<number> {
   let count = 0;
-  for (let from = 'hand/row/'; ; ) {
+  for (let from = 'hand/row/'; ;) {
     const page = await etcd.getAll().inRange({ start: from, end: 'hand/row0' }).limit(1_000).exec();
     for (const { value } of page.kvs) count += Number(JSON.parse(value.toString()).id !== '');
     const last = page.kvs.at(-1)?.key.toString();

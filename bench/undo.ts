@@ -41,7 +41,7 @@ function writeOf(index: number, atMs: number): readonly [key: string, value: str
 
 async function storeLog(record: SnapshotRecord, directory: string): Promise<void> {
   const log = new BusyLog(record, null);
-  for (let index = 0; index < minutes * 60 * rate; ) {
+  for (let index = 0; index < minutes * 60 * rate;) {
     const changes: StoredRevision[] = [];
     for (; changes.length < rate * segmentSeconds; index++) {
       const atMs = Date.parse(record.takenAt) + 1_000 + (index * 1_000) / rate;

@@ -76,12 +76,7 @@ export type DataClaim = 'none' | 'readable' | 'unreadable' | 'unknown' | 'lost';
  * The lifecycle phase that a node announces. `surveying` means gathering facts to choose a path.
  */
 export type NodeStatus =
-  | 'surveying'
-  | 'planning'
-  | 'restoring'
-  | 'starting'
-  | 'running'
-  | 'stopping';
+  'surveying' | 'planning' | 'restoring' | 'starting' | 'running' | 'stopping';
 
 /** Another node as gossip shows it: liveness from the protocol, the rest from its metadata. */
 export interface Peer {

@@ -1,3 +1,3 @@
 # Nothing builds this file. Dependabot cannot read "ARG BASE" in the real Dockerfile, so it updates
 # this copy. A test fails until both name the same image.
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim

@@ -10,13 +10,7 @@ import type { RestoreTestRecord, SnapshotRecord } from './snapshot-record.ts';
  * - `ambiguous`: it holds several lineages, and none of them continues the others (S6).
  */
 export type StoreFact =
-  | 'none'
-  | 'unread'
-  | 'unreadable'
-  | 'empty'
-  | 'snapshot'
-  | 'inDoubt'
-  | 'ambiguous';
+  'none' | 'unread' | 'unreadable' | 'empty' | 'snapshot' | 'inDoubt' | 'ambiguous';
 
 /** The result of listing the backup store, with a message that describes it. */
 export interface StoreReading {

@@ -74,7 +74,7 @@ export function latestHistory(newestFirst: readonly E2dEntry[]): readonly E2dEnt
 /** Splits snapshots at each restore and rollback. */
 export function splitHistories(newestFirst: readonly E2dEntry[]): readonly (readonly E2dEntry[])[] {
   const histories: (readonly E2dEntry[])[] = [];
-  for (let rest = newestFirst; rest.length > 0; ) {
+  for (let rest = newestFirst; rest.length > 0;) {
     const snapshots = latestHistory(rest);
     histories.push(snapshots);
     rest = rest.slice(snapshots.length);

@@ -23,12 +23,7 @@ export interface Chart {
 }
 
 export type ChartTag =
-  | 'deciding'
-  | 'seeksAdmission'
-  | 'serving'
-  | 'waitsForOperator'
-  | 'danger'
-  | 'ended';
+  'deciding' | 'seeksAdmission' | 'serving' | 'waitsForOperator' | 'danger' | 'ended';
 
 type Actors = {
   [Name in keyof NodeEffects]: PromiseActorLogic<

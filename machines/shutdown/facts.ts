@@ -41,8 +41,7 @@ export interface CleanShutdown extends ShutdownId {
 
 /** The result of a returning member's attempt to claim the shutdown record. */
 export type ShutdownCheck =
-  | { readonly kind: 'pending' | 'unreachable' | 'clear' }
-  | ({ readonly kind: 'taken' } & Takeover);
+  { readonly kind: 'pending' | 'unreachable' | 'clear' } | ({ readonly kind: 'taken' } & Takeover);
 
 export interface TakeoverRequest {
   readonly shutdown: ShutdownId;

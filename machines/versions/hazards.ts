@@ -20,12 +20,7 @@ interface KnownProblem {
  * reading a Raft log that etcd 3.5 wrote to.
  */
 export type Operation =
-  | 'running'
-  | 'defragmentation'
-  | 'learner'
-  | 'membership'
-  | 'rebuild'
-  | 'v2-entries';
+  'running' | 'defragmentation' | 'learner' | 'membership' | 'rebuild' | 'v2-entries';
 
 /**
  * How e2d handles a hazard:

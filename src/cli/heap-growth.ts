@@ -2,7 +2,7 @@ import { setFlagsFromString } from 'node:v8';
 
 /**
  * V8 sizes its heap for the whole machine. It lets garbage grow to several times the live data, and
- * on Node.js 24 the young generation alone takes over 100 MB. It reads these options at each
+ * the young generation alone can take over 100 MB. It reads these options at each
  * collection, so they work in a running process. Once any option has changed, V8 rejects the
  * build's code cache, and code loads more slowly.
  */

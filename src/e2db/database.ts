@@ -147,7 +147,7 @@ export class DatabaseItself<T extends Tables> {
   async #encryptRows(rows: RowStore): Promise<number> {
     if (!Object.values(rows.table.columns).some(({ traits }) => traits.encrypted)) return 0;
     let count = 0;
-    for (let key = rows.rows; ; ) {
+    for (let key = rows.rows; ;) {
       const page = { key, to: `${rows.rows}\xff`, limit: 50 };
       const { pairs } = await new UnitOfWork(this.#catalogue, false).range(rows, page);
       const last = pairs.at(-1);

@@ -53,7 +53,7 @@ export function decodeGoCluster(bytes: Buffer): GoCluster {
 function decodeRow(message: GobReader): GoCluster {
   let created = new Date(0);
   let requiredClusterSize = 0;
-  for (let field = 0; ; ) {
+  for (let field = 0; ;) {
     const fieldDelta = message.unsigned();
     if (fieldDelta === 0) return { created, requiredClusterSize };
     field += fieldDelta;

@@ -34,7 +34,7 @@ export class Inspector {
   /** Returns all namespaces, sorted by name. */
   async namespaces(): Promise<readonly string[]> {
     const found: string[] = [];
-    for (let key = root; ; ) {
+    for (let key = root; ;) {
       const read = { key, to: `${root}\xff`, limit: 1, only: 'keys' as const };
       const response = await retryIdempotent(this.#retryTimeoutMs, () =>
         this.#store.transact({ checks: [], success: [read] }),

@@ -2,12 +2,7 @@ import { sortableFloat, sortableInteger } from './keys.ts';
 
 /** A JSON value. */
 export type Json =
-  | null
-  | boolean
-  | number
-  | string
-  | readonly Json[]
-  | { readonly [name: string]: Json };
+  null | boolean | number | string | readonly Json[] | { readonly [name: string]: Json };
 
 /** How the values of a column are validated, stored and sorted. */
 export interface Kind {

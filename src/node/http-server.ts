@@ -168,7 +168,8 @@ export async function serveHttp(
   node: HttpNode,
   tls: HttpTls | null = null,
 ): Promise<HttpServer> {
-  const server = tls === null ? createServer() : await secureServer(tls);
+  const secure = tls === null ? null : await secureServer(tls);
+  const server: Server = secure ?? createServer();
   const limiter = new ConnectionLimiter(connectionLimits);
   const answer = requestHandler(node);
   server.on('connection', (socket: Socket) => limiter.take(socket, socket.remoteAddress ?? ''));
@@ -182,9 +183,9 @@ export async function serveHttp(
   server.on('tlsClientError', (_: Error, socket: Socket) => socket.destroy());
   const closeOthers = await listen(server, { host, port });
   const stopReloading =
-    tls === null || !('setSecureContext' in server)
+    tls === null || secure === null
       ? () => undefined
-      : await reloadRenewedCertificates(server, { ...tls, context });
+      : await reloadRenewedCertificates(secure, { ...tls, context });
   const bound = server.address();
   return {
     address: hostPort(host, typeof bound === 'object' && bound !== null ? bound.port : port),

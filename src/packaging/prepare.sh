@@ -21,6 +21,6 @@ esac
 unset npm_config_global npm_config_location npm_config_prefix npm_config_dry_run
 npm run --silent setup
 node build.js
-# Two packages provide "tsc". The declarations come from TypeScript 5, which most applications use.
+# Two packages provide "tsc". The declarations come from the older one, so more applications can read them.
 node node_modules/typescript/bin/tsc --project src/e2db --noCheck
 tsx src/packaging/write-licences.ts

@@ -65,7 +65,7 @@ describe('the Dockerfile', () => {
 
   test('builds on a pinned release, and does not run as root', () => {
     expect(argumentsOf('ARG')[0]).toEqual([
-      expect.stringMatching(/^BASE=node:24-bookworm-slim(@sha256:[\da-f]{64})?$/),
+      expect.stringMatching(/^BASE=node:26-bookworm-slim(@sha256:[\da-f]{64})?$/),
     ]);
     expect(argumentsOf('FROM').map(([image]) => image)).toEqual(['scratch', '$BASE', '$BASE']);
     expect(argumentsOf('USER')).toEqual([['node']]);

@@ -144,7 +144,7 @@ let lastParsed: ts.SourceFile | undefined;
 function parse(path: string, text: string): ts.SourceFile {
   if (lastParsed?.fileName !== path || lastParsed.text !== text) {
     const options = {
-      languageVersion: ts.ScriptTarget.ES2023,
+      languageVersion: ts.ScriptTarget.ES2025,
       jsDocParsingMode: ts.JSDocParsingMode.ParseNone,
     };
     lastParsed = ts.createSourceFile(path, text, options, true);

@@ -47,7 +47,7 @@ describe('the type check', () => {
   });
 
   test('gives the daemon no DOM types, and the page no Node.js types', () => {
-    expect(daemon.options.lib).toEqual(['lib.es2023.d.ts']);
+    expect(daemon.options.lib).toEqual(['lib.es2025.d.ts']);
     expect(page.options.types).toEqual([]);
   });
 });

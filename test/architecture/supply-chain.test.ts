@@ -103,11 +103,9 @@ describe('all packages', () => {
     },
   );
 
-  test('need a Node.js that has zlib.crc32', () => {
-    const allows = (version: string) =>
-      semver.satisfies(version, readPackageMetadata().engines.node);
-    const versions = ['20.19.0', '21.7.3', '22.1.0', '22.2.0', '26.0.0'];
-    expect(versions.filter(allows)).toEqual(['20.19.0', '22.2.0', '26.0.0']);
+  test('need the major version of Node.js that the image has', () => {
+    const oldest = semver.minVersion(readPackageMetadata().engines.node);
+    expect(readProjectFile('Dockerfile')).toContain(`ARG BASE=node:${oldest.major}-`);
   });
 
   test.each(['.', '.github/site'])('in %s are not tied to a registry', (directory) => {
@@ -127,14 +125,12 @@ describe('all packages', () => {
 test("the tests pin one release of the base image's major version of Node.js", () => {
   const [, major] =
     /^FROM \S*node:(\d+)/m.exec(readProjectFile('.github/base-image/Dockerfile')) ?? [];
-  const pin = new RegExp(`\\b(?:node|version)=(${major}\\.[\\d.]+)`);
-  const [first, ...others] = [
-    '.ci/install-node',
-    '.ci/install-pod-tools',
-    'test/release/make-stand-ins.sh',
-  ].map((path) => pin.exec(readProjectFile(path))?.[1]);
+  const pin = new RegExp(`\\bnode=(${major}\\.[\\d.]+)`);
+  const [first, ...others] = ['.ci/install-pod-tools', 'test/release/make-stand-ins.sh'].map(
+    (path) => pin.exec(readProjectFile(path))?.[1],
+  );
   expect(first).toBeDefined();
-  expect(others).toEqual([first, first]);
+  expect(others).toEqual([first]);
 });
 
 test('the Dockerfile has the base image that Dependabot updates in .github/base-image', () => {

@@ -30,16 +30,14 @@ function isSafeAndMostlyRecovered(summary: string): boolean {
 const newSeeds = '--shrink --from "$FIRST_SEED" --seeds "$SEED_COUNT"';
 
 function simulation(name: string, flags: string): Step {
-  // The simulation is fastest on the newest Node.js.
-  const script = `node=$(.ci/install-node 26)/node
-    npm run --silent build
-    "$node" dist/src/cli/main.js simulate ${flags}`;
+  const script = `npm run --silent build
+    node dist/src/cli/main.js simulate ${flags}`;
   return { name, script, summary: verdictsLine, tolerates: isSafeAndMostlyRecovered };
 }
 
 function matrix(name: string, args: string): Step {
   const script = `${withTools}
-    node=$(.ci/install-node 24)/node
+    node=$(.ci/tune-node)
     TEST_FAULTS_NODE=$node npm run --silent test:matrix -- ${args}`;
   return { name, script, summary: countsLine };
 }
@@ -50,7 +48,7 @@ const properties = `files=$(git grep -lE "'fast-check'|/support/samples.ts'" 'te
 
 /** The tests with real processes, of whose kill points and random inputs CI runs only a part. */
 const killPoints = `${withTools}
-  node=$(.ci/install-node 24)/node
+  node=$(.ci/tune-node)
   files=$(git grep -l "/support/samples.ts'" 'test/integration/*.test.ts')
   TEST_LONG=1 TEST_FAULTS_NODE=$node node_modules/.bin/vitest run $files`;
 

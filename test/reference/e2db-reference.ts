@@ -34,7 +34,7 @@ This page lists everything that \`e2d/e2db\` exports. For examples, see [the tut
 
 /** The names that an index takes from each file. */
 function exportsOf(index: string): ReadonlyMap<string, readonly string[]> {
-  const source = ts.createSourceFile('index.ts', index, ts.ScriptTarget.ES2023, true);
+  const source = ts.createSourceFile('index.ts', index, ts.ScriptTarget.ES2025, true);
   const found = new Map<string, readonly string[]>();
   for (const statement of source.statements) {
     if (!ts.isExportDeclaration(statement) || !statement.moduleSpecifier) continue;
@@ -51,13 +51,13 @@ function entriesOf(file: string, names: readonly string[]): readonly string[] {
   const { outputText, diagnostics = [] } = ts.transpileDeclaration(readProjectFile(path), {
     fileName: path,
     reportDiagnostics: true,
-    compilerOptions: { target: ts.ScriptTarget.ES2023, strict: true },
+    compilerOptions: { target: ts.ScriptTarget.ES2025, strict: true },
   });
   const [problem] = diagnostics.map(({ messageText }) => messageText);
   if (problem !== undefined) {
     throw new Error(`${path}: ${ts.flattenDiagnosticMessageText(problem, ' ')}`);
   }
-  const source = ts.createSourceFile('types.d.ts', outputText, ts.ScriptTarget.ES2023, true);
+  const source = ts.createSourceFile('types.d.ts', outputText, ts.ScriptTarget.ES2025, true);
   const declared = new Map(source.statements.flatMap((one) => namesOf(one).map((n) => [n, one])));
   return names.map((name) => {
     const statement = declared.get(name);

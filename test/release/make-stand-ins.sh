@@ -8,7 +8,7 @@
 set -euo pipefail
 exec 3>&1 1>&2
 
-node=24.16.0
+node=26.10.0
 
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/e2d-test
 project=$(cd "$(dirname "$0")/../.." && pwd)

@@ -6,14 +6,14 @@ runs:
   steps:
     - uses: actions/setup-node@v6
       with:
-        node-version: 20
+        node-version: 26
         package-manager-cache: false
     # The tests have run only with this npm. No lockfile can choose npm's own version.
     - shell: bash
       run: npm install --global npm@11.19.1 # zizmor: ignore[adhoc-packages]
     - uses: actions/setup-go@v6
       with:
-        go-version: "1.26"
+        go-version: "1.27"
         cache: false
     - uses: mamba-org/setup-micromamba@v3
       with:

@@ -82,7 +82,7 @@ function lastShared(branch: Branch, other: Branch, comparer: Comparer): number {
     const marks = new Set(others.points.map(({ mark }) => mark));
     shared = own.segments.findLast(({ after }) => marks.has(after))?.last ?? shared;
     // The fork can be inside a segment.
-    for (let last = Math.min(own.end.revision, others.end.revision); shared < last; ) {
+    for (let last = Math.min(own.end.revision, others.end.revision); shared < last;) {
       const middle = Math.ceil((shared + last) / 2);
       const range = { snapshotId: entry.id, first: middle, last: middle };
       const sideOf = (chain: typeof own) => ({ entry, range: { ...range, chain } });

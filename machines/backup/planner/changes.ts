@@ -24,7 +24,7 @@ export function changesAfter(
   const written = [...logs, ...orphans].flatMap((log) => [newestIn(log), compactedIn(log)]);
   const end = largest(written, history.snapshots[0]?.record.revision ?? 0);
   let steps: readonly (ChangeRange | Gap)[] = [];
-  for (let at = revision; at < end; ) {
+  for (let at = revision; at < end;) {
     const ranges = rangesAfter({ id: '', revision: at }, runs, end);
     const reached = ranges.at(-1)?.last ?? at;
     at = runs.reduce((to, { first }) => (first > reached ? Math.min(to, first - 1) : to), end);

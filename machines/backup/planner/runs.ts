@@ -66,7 +66,7 @@ export function rangesAfter(
   mayJoin: (previous: ChangeRange | undefined, next: ChangeRange) => boolean = () => true,
 ): readonly ChangeRange[] {
   const ranges: ChangeRange[] = [];
-  for (let { revision } = snapshot; revision < upTo; ) {
+  for (let { revision } = snapshot; revision < upTo;) {
     const first = revision + 1;
     const isOwn = ({ snapshotId }: ChangeRange) => Number(snapshotId === snapshot.id);
     const next = runs

@@ -41,7 +41,7 @@ export function byDropletTags(
       argument === '' ? await ownTags(metadata, signal) : argument.split(',');
     const found: string[] = [];
     const query = `/v2/droplets?per_page=200&tag_name=${encodeURIComponent(firstTag)}`;
-    for (let url: string | undefined = `${api}${query}`; url !== undefined; ) {
+    for (let url: string | undefined = `${api}${query}`; url !== undefined;) {
       const page = await fetchPage(url, token, signal);
       const matching = page.droplets.filter(({ tags }) =>
         otherTags.every((tag) => tags.includes(tag)),

@@ -68,7 +68,7 @@ export function byInstanceLabels(
       z.object({ projectId: z.string() }),
     );
     const found: string[] = [];
-    for (let pageToken: string | undefined = ''; pageToken !== undefined; ) {
+    for (let pageToken: string | undefined = ''; pageToken !== undefined;) {
       const query = new URLSearchParams({ filter, ...(pageToken && { pageToken }) });
       const page: z.infer<typeof pageSchema> = await requestJson(
         `${compute}/compute/v1/projects/${projectId}/aggregated/instances?${query}`,

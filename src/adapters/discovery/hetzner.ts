@@ -31,7 +31,7 @@ export function byServerLabels(
 ): FindPeers {
   return async (signal) => {
     const found: string[] = [];
-    for (let page: number | null = 1; page !== null; ) {
+    for (let page: number | null = 1; page !== null;) {
       const query: URLSearchParams = new URLSearchParams({
         label_selector: selector,
         per_page: '50',

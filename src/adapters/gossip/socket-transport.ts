@@ -122,7 +122,7 @@ export class SocketTransport implements Transport {
       problem = error.message;
     });
     const handlers = handlersFor(stream);
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       if (!this.#stopped && !socket.destroyed) handlers.onData(chunk);
     });
     socket.on('close', () => {

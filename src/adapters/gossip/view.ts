@@ -30,13 +30,7 @@ export interface GossipView {
  * had failed or left.
  */
 export type GossipEventType =
-  | 'joined'
-  | 'updated'
-  | 'suspected'
-  | 'recovered'
-  | 'failed'
-  | 'left'
-  | 'forgotten';
+  'joined' | 'updated' | 'suspected' | 'recovered' | 'failed' | 'left' | 'forgotten';
 
 /** A change, with the whole view as it is right after it. */
 export interface GossipEvent {

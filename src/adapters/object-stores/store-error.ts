@@ -5,14 +5,7 @@ import { say } from '../../base/errors/say.ts';
 
 /** The kinds of backup store problem. Each has its own error code. */
 export type StoreProblem =
-  | 'unreachable'
-  | 'denied'
-  | 'missing'
-  | 'exists'
-  | 'full'
-  | 'locked'
-  | 'archived'
-  | 'failed';
+  'unreachable' | 'denied' | 'missing' | 'exists' | 'full' | 'locked' | 'archived' | 'failed';
 
 export interface StoreErrorDetails {
   /** The backup store's location for display, without secrets. */

@@ -128,7 +128,7 @@ export async function* splitIntoParts(
   let spare: Buffer = Buffer.alloc(0);
   let filledBytes = 0;
   for await (const chunk of body) {
-    for (let offset = 0; offset < chunk.length; ) {
+    for (let offset = 0; offset < chunk.length;) {
       if (filledBytes === partBytes) {
         yield { number, bytes: current.subarray(0, filledBytes), isLast: false };
         [current, spare] = [spare, current];

@@ -157,7 +157,7 @@ const otherName = /(?:"(?:[^"\\]|\\.)*"|[^",])*/y;
 function readNames(text: string): SubjectNames {
   const dns: string[] = [];
   const ips: string[] = [];
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     alternativeName.lastIndex = at;
     const found = alternativeName.exec(text);
     const [all = '', kind = '', rawValue = ''] = found ?? [];

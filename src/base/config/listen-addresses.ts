@@ -3,8 +3,7 @@ import type { Kind } from './kinds.ts';
 
 /** One of etcd's listeners as a user writes it. Without a scheme, it follows the TLS options. */
 export type ListenAddress =
-  | (Address & { readonly scheme: 'http' | 'https' | null })
-  | { readonly socketUrl: string };
+  (Address & { readonly scheme: 'http' | 'https' | null }) | { readonly socketUrl: string };
 
 /** Accepts everything that etcd's `--listen-client-urls` does, and plain addresses too. */
 export const listenAddresses: Kind<readonly ListenAddress[]> = {

@@ -39,10 +39,7 @@ export interface CloudLocation<Kind extends 'azblob' | 'gs' | 's3' = 'azblob' | 
 }
 
 export type StoreLocation =
-  | FileLocation
-  | S3Location
-  | CloudLocation<'azblob'>
-  | CloudLocation<'gs'>;
+  FileLocation | S3Location | CloudLocation<'azblob'> | CloudLocation<'gs'>;
 
 interface BucketNames {
   readonly pattern: RegExp;

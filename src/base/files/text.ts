@@ -69,7 +69,7 @@ export async function readBytes(
   const file = typeof source === 'string' ? await open(source, 'r') : source;
   try {
     const chunks: Buffer[] = [];
-    for (let length = 0; length <= maxBytes; ) {
+    for (let length = 0; length <= maxBytes;) {
       const { buffer, bytesRead } = await file.read();
       if (bytesRead === 0) return Buffer.concat(chunks);
       chunks.push(Buffer.from(buffer.buffer, buffer.byteOffset, bytesRead));
@@ -86,7 +86,7 @@ export function readBytesSync(path: string, maxBytes = maxTextBytes): Buffer {
   const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
     const bytes = Buffer.alloc(maxBytes + 1);
-    for (let length = 0; length <= maxBytes; ) {
+    for (let length = 0; length <= maxBytes;) {
       const read = readSync(file, bytes, length, bytes.length - length, null);
       if (read === 0) return bytes.subarray(0, length);
       length += read;

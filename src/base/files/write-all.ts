@@ -4,7 +4,7 @@ interface Writable {
 
 /** A single write may store only some of the bytes. */
 export async function writeAll(file: Writable, bytes: Uint8Array): Promise<void> {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const { bytesWritten } = await file.write(bytes, at);
     at += bytesWritten;
   }

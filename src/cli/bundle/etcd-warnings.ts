@@ -32,7 +32,7 @@ export class EtcdWarnings {
   /** Returns the lines up to this time. Each one counts its repeats, which are then left out. */
   takeUntil(wallMs: number): readonly string[] {
     const lines: string[] = [];
-    for (let next = this.#pending.at(-1); next && next.wallMs <= wallMs; ) {
+    for (let next = this.#pending.at(-1); next && next.wallMs <= wallMs;) {
       const first = next;
       this.#pending.pop();
       const repeats = this.#pending.filter((later) => isRepeat(first, later));

@@ -15,8 +15,7 @@ export type PositionSpec =
 
 /** A `PositionSpec` resolved against the timeline of the loaded logs. */
 export type TimelinePosition =
-  | { readonly label: string; readonly seq: number }
-  | { readonly wallMs: number };
+  { readonly label: string; readonly seq: number } | { readonly wallMs: number };
 
 /** The value of a flag that names a position on the timeline, such as `--until`. */
 export const moment: Kind<PositionSpec> = {

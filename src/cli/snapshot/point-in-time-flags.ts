@@ -22,8 +22,7 @@ export const time: Kind<GivenTime> = {
 
 /** With `from`, the revision is in the history of that snapshot. */
 export type GivenPoint =
-  | GivenTime
-  | { readonly revision: number; readonly from?: string; readonly branch?: string };
+  GivenTime | { readonly revision: number; readonly from?: string; readonly branch?: string };
 
 /** A point in time as one argument: a revision, `ID@REVISION`, a timestamp or an age. */
 export const pointInTime: Kind<GivenPoint> = {

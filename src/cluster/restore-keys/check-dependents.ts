@@ -89,7 +89,7 @@ export async function checkDependents(
 
 /** S39: without its owner or its claim, Kubernetes deletes an object, or destroys its data. */
 export function refuseWithoutNeeds(keys: readonly PlannedKey[], reason: RefusalReason): void {
-  for (let isSpreading = true; isSpreading; ) {
+  for (let isSpreading = true; isSpreading;) {
     isSpreading = false;
     for (const planned of keys) {
       const missing = planned.needs?.find((needed) => !isWritten(needed));

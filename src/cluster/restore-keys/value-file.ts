@@ -59,7 +59,7 @@ export class ValueFile {
 
   #write(bytes: Uint8Array): void {
     this.#use((descriptor) => {
-      for (let at = 0; at < bytes.length; )
+      for (let at = 0; at < bytes.length;)
         at += writeSync(descriptor, bytes, at, bytes.length - at, this.#writtenBytes + at);
     });
     this.#writtenBytes += bytes.length;

@@ -93,7 +93,7 @@ export async function awaitSilence(
   signal: AbortSignal,
 ): Promise<null> {
   const { clock } = resources;
-  for (let silentSinceMs = clock.nowMs(); ; ) {
+  for (let silentSinceMs = clock.nowMs(); ;) {
     await confirmAbsence(members, resources, signal).catch(() => {
       silentSinceMs = clock.nowMs();
     });

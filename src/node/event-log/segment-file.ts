@@ -52,7 +52,7 @@ export class SegmentFile {
   append(text: string): void {
     const line = Buffer.from(`${text}\n`);
     try {
-      for (let done = 0; done < line.length; ) {
+      for (let done = 0; done < line.length;) {
         const written = this.#calls.writeSync(this.#fd, line, done, line.length - done);
         if (written === 0) throw new Error('the write returned 0 bytes');
         done += written;

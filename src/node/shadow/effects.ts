@@ -48,12 +48,7 @@ export function createShadowEffects(
 }
 
 type BookkeepingEffect =
-  | 'prepare'
-  | 'writeIdentity'
-  | 'rememberListing'
-  | 'moveDataAside'
-  | 'recordCluster'
-  | 'meetPeers';
+  'prepare' | 'writeIdentity' | 'rememberListing' | 'moveDataAside' | 'recordCluster' | 'meetPeers';
 
 /** Bookkeeping effects, which write only the observer's own state or pretend to succeed. */
 function bookkeepingEffects(resources: ShadowResources): Pick<Effects, BookkeepingEffect> {

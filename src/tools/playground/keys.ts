@@ -9,14 +9,7 @@ export type Key =
 
 /** An action on the selected node. */
 export type Action =
-  | 'kill-etcd'
-  | 'kill-e2d'
-  | 'power-off'
-  | 'start'
-  | 'pause'
-  | 'wipe'
-  | 'cut'
-  | 'heal';
+  'kill-etcd' | 'kill-e2d' | 'power-off' | 'start' | 'pause' | 'wipe' | 'cut' | 'heal';
 
 const actions: ReadonlyMap<string, Action> = new Map<string, Action>([
   ['k', 'kill-etcd'],

@@ -36,7 +36,7 @@ export async function repair(world: World, onLogLine: (line: string) => void): P
     failure = { cause };
   });
   const deadlineMs = time.nowMs() + repairLimitMs;
-  for (let healthyMs = 0; time.nowMs() < deadlineMs; ) {
+  for (let healthyMs = 0; time.nowMs() < deadlineMs;) {
     const pids = etcdPids(world);
     await time.runUntil(time.nowMs() + stepMs);
     if (failure !== null) throw new Error('The simulated operator failed.', failure);

@@ -16,7 +16,7 @@ const settledMs = { healthy: 6_000, 'needs-operator': 6_000, 'offers-remedy': 30
 export async function runUntilSettled(world: World, faultsEndMs: number): Promise<boolean> {
   const { time } = world;
   await time.runUntil(faultsEndMs);
-  for (let sameMs = 0; time.nowMs() < faultsEndMs + durationMs - healAtMs; ) {
+  for (let sameMs = 0; time.nowMs() < faultsEndMs + durationMs - healAtMs;) {
     const [outlook, pids] = [outlookOf(world), world.etcdPids.join()];
     if (outlook !== null && sameMs >= settledMs[outlook]) return true;
     await time.runUntil(time.nowMs() + stepMs);

@@ -31,7 +31,7 @@ export async function shrink<Scenario extends AnyScenario>(
   let size = Math.ceil(best.faults.length / 2);
   while (size >= 1) {
     const before = best.faults.length;
-    for (let from = 0; from < best.faults.length; ) {
+    for (let from = 0; from < best.faults.length;) {
       const faults = best.faults.filter((_, index) => index < from || index >= from + size);
       runs += 1;
       onRun?.(faults.length);

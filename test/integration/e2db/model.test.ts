@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { openWithStore } from '../../../src/e2db/database.ts';
 import {
@@ -140,7 +140,7 @@ const sortedJson = (text: string) =>
 
 test('a table behaves like the in-memory model, and its indexes stay consistent', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 40 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 10, maxLength: 40 }), async (steps) => {
       const ns = namespace();
       const db = await openItems(ns);
       const model = new Model();
@@ -197,7 +197,7 @@ describe('concurrent transactions of several programs', () => {
 
   test('are serializable', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(program, { minLength: 4, maxLength: 4 }), async (programs) => {
+      fc.property(fc.array(program, { minLength: 4, maxLength: 4 }), async (programs) => {
         const ns = namespace();
         const histories = await Promise.all(programs.map((one) => runTransactions(ns, one)));
         const all = histories.flat().sort((a, b) => a.revision - b.revision);

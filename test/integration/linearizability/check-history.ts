@@ -47,7 +47,7 @@ async function build(): Promise<string> {
   await run('go', ['build', '-o', partial, '.'], { cwd: sourceDir, env }).catch((cause) => {
     const reason =
       cause.code === 'ENOENT'
-        ? 'Go is not on the PATH. Install Go 1.18 or later (Debian: apt-get install golang-go).'
+        ? 'Go is not on the PATH. Install Go 1.27 or later, for example with .ci/install-go.'
         : cause.message;
     throw new Error(`Cannot build the history checker: ${reason}`, { cause });
   });

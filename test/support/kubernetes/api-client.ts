@@ -56,8 +56,7 @@ export interface RequestOptions {
 }
 
 export type Credentials =
-  | { readonly certificate: string; readonly key: string }
-  | { readonly token: string };
+  { readonly certificate: string; readonly key: string } | { readonly token: string };
 
 /**
  * A small client for the Kubernetes API. A target is a path or a manifest. Every method except

@@ -4,7 +4,6 @@ import { withoutKnownWarnings } from '../../../src/cli/known-warnings.ts';
 test('drops the notices that do not concern operators', () => {
   const print = vi.fn();
   const emit = withoutKnownWarnings(print);
-  emit('NodeVersionSupportWarning: The AWS SDK for JavaScript');
   emit('received unexpected error', 'MetadataLookupWarning');
   emit('vm.USE_MAIN_CONTEXT_DEFAULT_LOADER is an experimental feature', 'ExperimentalWarning');
   expect(print).not.toHaveBeenCalled();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { toggleWith } from '../../../src/base/config/kinds.ts';
 import { option } from '../../../src/base/config/option.ts';
@@ -35,9 +35,9 @@ describe('forms of a flag', () => {
     expect(read(...args)).toEqual({ given: [expected], positionals: [], problems: [] });
   });
 
-  test('values are kept as strings', () => {
+  test('values are kept as strings', async () => {
     const value = fc.string({ minLength: 1 }).filter((text) => !text.startsWith('-'));
-    fc.assert(
+    await fc.assert(
       fc.property(value, (text) => {
         const expected = [{ option: 'name', origin: '--name', text }];
         expect(readArguments(['--name', text], options).given).toEqual(expected);
@@ -98,9 +98,9 @@ describe('invalid arguments', () => {
     expect(given).toEqual(['--name -> name=--bb', '-n -> required-cluster-size=3']);
   });
 
-  test('never cause an exception', () => {
+  test('never cause an exception', async () => {
     const word = fc.oneof(fc.string(), fc.constantFrom('--name', '-n', '--', '-', '--=', '-v'));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(word), (args) => {
         const { given, positionals, problems } = readArguments(args, options);
         expect(given.length + positionals.length + problems.length).toBeLessThanOrEqual(

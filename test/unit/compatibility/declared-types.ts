@@ -26,9 +26,9 @@ export class DeclaredTypes {
     this.#root = root;
     const files = [...Object.values(reports).map(([file]) => file), e2dbEntry];
     this.#program = ts.createProgram([...files.map((file) => join(root, file)), ...applications], {
-      target: ts.ScriptTarget.ES2023,
+      target: ts.ScriptTarget.ES2025,
       module: ts.ModuleKind.NodeNext,
-      lib: ['lib.es2023.d.ts'],
+      lib: ['lib.es2025.d.ts'],
       types: ['node'],
       typeRoots: [join(root, 'node_modules/@types')],
       paths: { 'e2d/e2db': [join(root, e2dbEntry)] },

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { keyPart, separator } from '../../../src/e2db/keys.ts';
 import {
@@ -39,9 +39,9 @@ const kinds: readonly (readonly [Kind, fc.Arbitrary<unknown>, (value: never) => 
 describe('a key part', () => {
   test.each(kinds.map((one) => [one[0].name, ...one] as const))(
     'for %s sorts like the value, and round-trips through JSON',
-    (_, kind, values, sortable) => {
+    async (_, kind, values, sortable) => {
       const sortKey = (value: unknown) => sortable(value as never);
-      fc.assert(
+      await fc.assert(
         fc.property(values, values, (one, other) => {
           expect(signOf(partOf(kind, one), partOf(kind, other))).toBe(
             signOf(sortKey(one), sortKey(other)),
@@ -54,11 +54,11 @@ describe('a key part', () => {
     },
   );
 
-  test('keeps columns separate, whatever they contain', () => {
+  test('keeps columns separate, whatever they contain', async () => {
     const row = fc.tuple(texts, texts);
     const keyOf = (parts: readonly string[]) =>
       parts.map((part) => partOf(textKind, part)).join(separator);
-    fc.assert(
+    await fc.assert(
       fc.property(row, row, (one, other) => {
         const [a, b] = [one, other].map((all) => all.map(utf8));
         const expected = signOf(a?.[0], b?.[0]) || signOf(a?.[1], b?.[1]);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { jumpsBeyond, revisionJump } from '../../../machines/backup/stored-lineage.ts';
 import { digestOf, isSameData, largest } from '../../../machines/plain-data.ts';
@@ -24,10 +24,10 @@ test.each([
   expect([isSameData(a, b), isSameData(b, a)]).toEqual([isSame, isSame]);
 });
 
-test('a digest is the 64-bit FNV-1a of the code points, which other versions gossip too', () => {
+test('a digest is the 64-bit FNV-1a of the code points, which other versions gossip too', async () => {
   const step = (hash: bigint, character: string) =>
     BigInt.asUintN(64, (hash ^ BigInt(character.codePointAt(0) ?? 0)) * 0x100000001b3n);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => {
       const expected = [...text].reduce(step, 0xcbf29ce484222325n);
       expect(digestOf(text)).toBe(expected.toString(16).padStart(16, '0'));

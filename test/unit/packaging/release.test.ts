@@ -59,7 +59,7 @@ describe('the plan of a release', () => {
       downloads: 'https://git.test/Some-One/E2D/releases/download/v1.2.3',
       image: 'ghcr.io/some-one/e2d',
       chart: 'oci://ghcr.io/some-one/charts/e2d',
-      baseImage: expect.stringMatching(/^docker\.io\/library\/node:24-/),
+      baseImage: expect.stringMatching(/^docker\.io\/library\/node:26-/),
       standIns: null,
     });
   });

@@ -19,7 +19,7 @@ export async function* keyPages<Row extends { readonly key: Uint8Array }>({
   skip = async (from) => from,
 }: Paging<Row>): AsyncGenerator<readonly Row[]> {
   let limit = 1;
-  for (let from: Buffer = Buffer.of(0); ; ) {
+  for (let from: Buffer = Buffer.of(0); ;) {
     const page = await read(from, limit).catch((error: unknown) => {
       if (limit === 1) throw error;
       // These values may be much larger than the previous ones, so retry with a single key.

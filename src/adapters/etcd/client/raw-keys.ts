@@ -40,7 +40,7 @@ export class RawKeys {
   async read(keys: readonly string[]): Promise<Map<string, LiveValue>> {
     const found = new Map<string, LiveValue>();
     let count = maxOperations;
-    for (let at = 0; at < keys.length; ) {
+    for (let at = 0; at < keys.length;) {
       const batch = keys.slice(at, at + count);
       const success = batch.map((key) => ({ request_range: { key: bytesOf(key) } }));
       try {

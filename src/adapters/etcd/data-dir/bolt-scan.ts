@@ -106,7 +106,7 @@ export class BoltScan {
 
   /** Reads the tree below a page. Rejects with `InvalidDatabase`. */
   async tree(root: number, onEntry: (entry: ScannedEntry) => void): Promise<void> {
-    for (let level = [root]; level.length > 0; ) level = await this.#readLevel(level, onEntry);
+    for (let level = [root]; level.length > 0;) level = await this.#readLevel(level, onEntry);
   }
 
   /** Returns the next level's pages in key order. */
@@ -165,7 +165,7 @@ export class BoltScan {
     if (length > this.#window.byteLength) this.#window = new DataView(new ArrayBuffer(length));
     // Node.js 24 rejects a DataView once it has optimized `readSync`.
     const bytes = new Uint8Array(this.#window.buffer);
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const read = readSync(this.#fd, bytes, done, length - done, first * pageSize + done);
       if (read === 0) throw new InvalidDatabase(`it ends within page ${first}`);
       done += read;

@@ -93,7 +93,7 @@ export class BoltWriter {
   }
 
   async #writeAt(position: number, bytes: Buffer): Promise<void> {
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       const result = await this.#file.write(bytes, done, bytes.length - done, position + done);
       done += result.bytesWritten;
     }

@@ -99,7 +99,7 @@ function findResumeRecord(bytes: Buffer, from: number): WalRecord | null {
 function isTorn(bytes: Buffer, offset: number): boolean {
   const record = recordAt(bytes, offset);
   if (record === null || !record.isWhole) return true;
-  for (let at = offset + alignmentBytes; at < record.nextOffset; ) {
+  for (let at = offset + alignmentBytes; at < record.nextOffset;) {
     const end = Math.min(record.nextOffset, at - (at % sectorBytes) + sectorBytes);
     if (isZero(bytes.subarray(at, end))) return true;
     at = end;

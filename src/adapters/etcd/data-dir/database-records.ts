@@ -111,7 +111,7 @@ export class RecordReader implements StoredRecord {
     this.keyStart = this.keyEnd = this.valueStart = this.valueEnd = this.version = 0;
     this.#createRevision = this.#leaseStart = 0;
     if (valueStart === end) return this;
-    for (this.#at = valueStart; this.#at < end; ) this.#readField(end);
+    for (this.#at = valueStart; this.#at < end;) this.#readField(end);
     const isComplete = this.#at === end && this.keyEnd > this.keyStart;
     if (!isComplete || isDeletion !== (this.version === 0)) throw this.#invalid();
     return this;

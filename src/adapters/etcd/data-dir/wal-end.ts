@@ -41,7 +41,7 @@ type Ends = Readonly<Record<'entry' | 'snapshot', LogEnd>>;
 async function endsOf(file: FileHandle, before: Ends): Promise<Ends> {
   const window = Buffer.alloc(windowBytes);
   let { entry, snapshot } = before;
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const { bytesRead } = await file.read(window, 0, window.length, offset);
     const bytes = window.subarray(0, bytesRead);
     const isEnd = bytesRead < window.length;

@@ -113,7 +113,7 @@ export function* recordsIn(bytes: Buffer): Generator<WalRecord> {
  */
 export function readFields(message: Buffer): Map<number, bigint | Buffer> {
   const fields = new Map<number, bigint | Buffer>();
-  for (const field = new FieldCursor(message); field.next(); )
+  for (const field = new FieldCursor(message); field.next();)
     fields.set(field.number, field.isBytes ? field.toBytes() : field.toBigInt());
   return fields;
 }
@@ -121,7 +121,7 @@ export function readFields(message: Buffer): Map<number, bigint | Buffer> {
 /** Returns the number in a field of a protobuf message. As in protobuf, an absent field is 0. */
 export function integerIn(message: Buffer, number: number): number {
   let value = 0;
-  for (const field = new FieldCursor(message); field.next(); )
+  for (const field = new FieldCursor(message); field.next();)
     if (field.number === number) value = field.toNumber();
   return value;
 }

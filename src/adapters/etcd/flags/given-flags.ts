@@ -39,7 +39,7 @@ function flagsInArguments(
   known: ReadonlyMap<string, KnownFlag>,
 ): ReadonlyMap<string, string> {
   const flags = new Map<string, string>();
-  for (const rest = [...args]; rest.length > 0; ) {
+  for (const rest = [...args]; rest.length > 0;) {
     const [, flag, inline] = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(rest.shift() ?? '') ?? [];
     if (flag === undefined) break;
     // etcd takes no positional arguments, so an unknown flag that a word follows is no switch.

@@ -52,7 +52,7 @@ async function readListenerRows(path: string): Promise<string> {
   const table = await open(path);
   try {
     const buffer = Buffer.allocUnsafe(4096);
-    for (let text = ''; ; ) {
+    for (let text = ''; ;) {
       const { bytesRead } = await table.read(buffer, 0, buffer.length);
       const rows = buffer.toString('latin1', 0, bytesRead);
       text += rows;

@@ -149,7 +149,7 @@ export class KeyDigests {
 /** Finds the first row above a revision, among rows that start with rising revisions. */
 function offsetAfter(rows: Words, rowWords: number, revision: number): number {
   let low = 0;
-  for (let high = rows.length / rowWords; low < high; ) {
+  for (let high = rows.length / rowWords; low < high;) {
     const middle = (low + high) >>> 1;
     if (rows.getWide(middle * rowWords) > revision) high = middle;
     else low = middle + 1;

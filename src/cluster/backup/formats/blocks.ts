@@ -54,7 +54,7 @@ async function* blocksOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Bloc
   let bytes: Buffer = Buffer.allocUnsafeSlow(blockBytes);
   let [index, filled] = [0, 0];
   for await (const chunk of chunks) {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const part = chunk.subarray(at, at + blockBytes - filled);
       bytes.set(part, filled);
       at += part.length;

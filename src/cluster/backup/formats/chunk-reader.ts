@@ -71,7 +71,7 @@ export class ChunkReader {
 
   /** Yields the next `limit` bytes as chunks; fewer only at the end. */
   async *upTo(limit: number): AsyncGenerator<Uint8Array> {
-    for (let remaining = limit; remaining > 0; ) {
+    for (let remaining = limit; remaining > 0;) {
       const chunk = await this.next();
       if (chunk === null) return;
       if (chunk.length > remaining) this.putBack(chunk.subarray(remaining));

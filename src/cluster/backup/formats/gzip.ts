@@ -67,7 +67,7 @@ export async function* gzipStored(
   for await (const chunk of chunks) {
     checksum = crc32(chunk, checksum);
     total += chunk.length;
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       at += blocks.add(chunk, at);
       if (!blocks.isFull && !(flushes && at === chunk.length)) continue;
       yield blocks.take();

@@ -32,7 +32,7 @@ export class PrivateFile {
   }
 
   async write(bytes: Uint8Array): Promise<void> {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const part = bytes.subarray(at, at + this.#filling.length - this.#filled);
       this.#filling.set(part, this.#filled);
       at += part.length;

@@ -75,7 +75,7 @@ async function addBatch(
 ): Promise<void> {
   const { feed, leases, onProgress, signal } = replay;
   const out = new MessageWriter();
-  for (const limit = new BatchLimit(replay); ; ) {
+  for (const limit = new BatchLimit(replay); ;) {
     const change = feed.nextWithoutWaiting() ?? (await feed.next());
     if (change === null) return;
     if (!limit.admits(change.events)) return feed.putBack();

@@ -105,7 +105,7 @@ interface Session {
 async function sendBatch({ etcd, renewer, client }: Session, replay: Replay): Promise<void> {
   const { feed, leases, batchBytes, onProgress } = replay;
   const compaction = compactionRevisionOf(replay);
-  for (let sizeBytes = 0; sizeBytes < batchBytes; ) {
+  for (let sizeBytes = 0; sizeBytes < batchBytes;) {
     const change = await feed.next();
     if (change === null) return;
     if (sizeBytes === 0 && compaction > 0) await etcd.compact(compaction);
@@ -143,7 +143,7 @@ async function checkAfterTimeout(
     const reason = `etcd timed out on revision ${revision}, so its deletions cannot be checked`;
     throw replayFailedError(reason, revision - 1);
   }
-  for (const startedAtMs = performance.now(); performance.now() - startedAtMs < stallMs; ) {
+  for (const startedAtMs = performance.now(); performance.now() - startedAtMs < stallMs;) {
     const result = await client.send(emptyTransaction()).catch(nullIfTimedOut);
     if (result === null) continue;
     if (result.revision > revision) throw leaseExpiredError(replay);

@@ -99,7 +99,7 @@ export class WalWriter {
   async flush(): Promise<void> {
     const block = this.#block.take();
     // On an almost full disk, a write can be partial without an error.
-    for (let done = 0; done < block.length; ) {
+    for (let done = 0; done < block.length;) {
       done += (await this.#file.write(block, done, null, this.#offset + done)).bytesWritten;
     }
     this.#offset += block.length;

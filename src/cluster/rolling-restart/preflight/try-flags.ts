@@ -114,7 +114,7 @@ async function outcomeOf(
   const connection = new Connection(`unix:/proc/self/fd/${handle.fd}/${sockets.client}`, {});
   const bounds = { signal, timeoutMs: 1_000 };
   try {
-    for (const limit = deadline(timeoutMs); !limit.aborted; ) {
+    for (const limit = deadline(timeoutMs); !limit.aborted;) {
       const status = connection.local(({ maintenance }, call) => maintenance.status(call), bounds);
       if ((await status.catch(() => null)) !== null) return [];
       await pause(50, systemClock, signal);

@@ -21,7 +21,7 @@ export async function watch(call: Call, { from, prefix, signal }: WatchOptions) 
   const options = { signal, timeoutMs, ...(prefix === undefined && { keepAliveMs }) };
   async function* answers(): AsyncGenerator<WatchResponse> {
     yield { revision, events: [], isPartial: false };
-    for (let next = from || revision + 1; ; ) {
+    for (let next = from || revision + 1; ;) {
       const answer = await call(eventsFrom(next, member, prefix), options);
       next = answer.revision + 1;
       yield answer;

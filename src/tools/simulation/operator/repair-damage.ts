@@ -32,7 +32,7 @@ export async function repairDamage(
   if (!damage.exists || !isComplete || !isOneHealthyCluster(world) || isClean(world)) return null;
   const log: string[] = [];
   const deadlineMs = time.nowMs() + limitMs;
-  for (let sinceMs = time.nowMs(); time.nowMs() - sinceMs < cleanMs; ) {
+  for (let sinceMs = time.nowMs(); time.nowMs() - sinceMs < cleanMs;) {
     if (time.nowMs() >= deadlineMs) {
       const sentence = `status still reports damage or a dispute after: ${log.join('; ')}`;
       return { isHealthy: false, log, violations: [{ rule: 'S28', sentence, atMs: time.nowMs() }] };

@@ -29,12 +29,7 @@ export interface Stage {
  * - `no-split`: only one of them did
  */
 export type SecondOutcome =
-  | 'not-started'
-  | 'refused'
-  | 'copied'
-  | 'displaced'
-  | 'split'
-  | 'no-split';
+  'not-started' | 'refused' | 'copied' | 'displaced' | 'split' | 'no-split';
 
 export interface SecondResult {
   readonly outcome: SecondOutcome;

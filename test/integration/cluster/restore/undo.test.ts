@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Etcd3 } from 'etcd3';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { RawKeys } from '../../../../src/adapters/etcd/client/raw-keys.ts';
 import { BackupProcess } from '../../../support/backup-process.ts';
@@ -263,7 +263,7 @@ test('S39: random undos of plain keys agree with a model', async () => {
   const scenario = fc.tuple(steps(4), steps(3), steps(0), fc.boolean(), fc.boolean());
   const runs: (() => Promise<void>)[] = [];
   let revision = await put('/model', '');
-  for (const [index, drawn] of fc.sample(scenario, { seed, numRuns: 12 }).entries()) {
+  for (const [index, drawn] of (await fc.sample(scenario, { seed, numRuns: 12 })).entries()) {
     const [earlier, mistake, later, overwrites, deletesCreated] = drawn;
     const prefix = `/model/${index}/`;
     const state: Record<string, string | undefined> = {};

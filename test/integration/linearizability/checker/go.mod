@@ -1,5 +1,5 @@
 module e2d.invalid/history-checker
 
-go 1.16
+go 1.27
 
 require github.com/anishathalye/porcupine v1.3.1

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type {
   Alive,
@@ -194,7 +194,7 @@ describe('hostile packets', () => {
     const before = nodes.map(({ gossip }) => gossip.view());
     const to = { addr: '10.0.0.1', port: POOL_PORT };
     const garbage = fc.uint8Array({ maxLength: 300 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(0, 1, 2, 3, 4, 5, 7, 8, 9, 11, 12, 244),
         garbage,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { distinctHosts, hostNames } from '../../../../src/adapters/x509/host-names.ts';
 
@@ -61,8 +61,8 @@ describe('the hosts of a certificate', () => {
     ]);
   });
 
-  test('round-trip through their byte form', () => {
-    fc.assert(
+  test('round-trip through their byte form', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.ipV4(), fc.ipV6()), (address) => {
         const [host = ''] = distinctHosts([address]);
         const [name] = hostNames([host]);

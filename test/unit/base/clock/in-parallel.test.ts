@@ -1,13 +1,13 @@
 import { getEventListeners } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { inParallel } from '../../../../src/base/clock/in-parallel.ts';
 
 const signal = new AbortController().signal;
 
 test('keeps the order of results and respects the concurrency limit', async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(fc.integer({ min: 0, max: 5 }), { maxLength: 20 }),
     fc.integer({ min: 1, max: 6 }),
     async (turns, atMost) => {

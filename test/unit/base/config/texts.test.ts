@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   hostPort,
@@ -42,8 +42,8 @@ describe('durations', () => {
     },
   );
 
-  test('formatting and parsing round-trip', () => {
-    fc.assert(
+  test('formatting and parsing round-trip', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 576 * 3_600_000 }), (durationMs) => {
         expect(parseDurationMs(formatDuration(durationMs))).toBeCloseTo(durationMs, 3);
       }),
@@ -54,9 +54,9 @@ describe('durations', () => {
 });
 
 describe('addresses', () => {
-  test('any host and port round-trip', () => {
+  test('any host and port round-trip', async () => {
     const host = fc.oneof(fc.ipV4(), fc.ipV6(), fc.domain());
-    fc.assert(
+    await fc.assert(
       fc.property(host, fc.integer({ min: 1, max: 65_535 }), (name, port) => {
         expect(parseAddress(hostPort(name, port))).toEqual({ host: name, port });
         expect(parseAddress(name)).toEqual({ host: name, port: null });
@@ -64,8 +64,8 @@ describe('addresses', () => {
     );
   });
 
-  test('parsing never throws', () => {
-    fc.assert(
+  test('parsing never throws', async () => {
+    await fc.assert(
       fc.property(fc.string(), (text) => {
         const found = parseAddress(text);
         expect(found === undefined || found.host !== null || found.port !== null).toBe(true);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { diffLines } from '../../../../src/cli/output/line-diff.ts';
@@ -94,9 +94,9 @@ describe('a diff of lines', () => {
     );
   });
 
-  test('contains both versions', () => {
+  test('contains both versions', async () => {
     const lines = fc.array(fc.constantFrom('a', 'b', 'c'), { maxLength: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(lines, lines, (before, after) => {
         fc.pre(before.join() !== after.join());
         const without = (sign: string) =>

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { PlanVote } from '../../../../machines/facts.ts';
 import type { Announcement } from '../../../../machines/node/announcement.ts';
@@ -283,7 +283,7 @@ describe('foreign metadata', () => {
     expect(decodeAnnouncement(later)?.plan).toEqual(copying());
   });
 
-  test('never causes an exception', () => {
+  test('never causes an exception', async () => {
     const bytes = fc.oneof(
       fc.uint8Array({ maxLength: 600 }),
       fc.json().map((text) => new TextEncoder().encode(text)),
@@ -293,7 +293,7 @@ describe('foreign metadata', () => {
         return corrupted;
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, (metadata) => {
         const decoded = decodeAnnouncement(metadata);
         expect(decoded === null || typeof decoded.nodeId === 'string').toBe(true);

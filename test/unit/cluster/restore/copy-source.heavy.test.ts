@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, expect, test } from 'vitest';
 import { parseSnapshotId } from '../../../../machines/backup/snapshot-id.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
@@ -91,7 +91,7 @@ test('S26: a replica whose objects arrive in any order restores exactly, or not 
   const { keys } = original.objects;
   const arrivals = fc.shuffledSubarray(keys, { minLength: keys.length });
   const outcomes = { exact: 0, refused: 0 };
-  const property = fc.asyncProperty(arrivals, requests, async (order, [point, revision]) => {
+  const property = fc.property(arrivals, requests, async (order, [point, revision]) => {
     for (let count = 0; count <= order.length; count += 1) {
       const replica = replicaOf(order.slice(0, count));
       const named = await restore(replica, point);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../../../machines/facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
@@ -385,8 +385,8 @@ describe('S19: backup store failures do not affect other regions of the chart', 
   const otherRegions = (run: ChartRun) =>
     run.state.replaceAll(/(backup|proof)\.\w+/g, '$1').split(/[,|& ]+/);
 
-  test('for any sequence of failures', () => {
-    fc.assert(
+  test('for any sequence of failures', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(9), { maxLength: 60 }), (choices) => {
         const run = leader();
         const before = otherRegions(run);

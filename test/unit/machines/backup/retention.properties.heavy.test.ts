@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { planRetention } from '../../../../machines/backup/retention.ts';
 import { byHistory, type E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
@@ -67,7 +67,7 @@ function keptOf(entries: readonly E2dEntry[], policy: RetentionPolicy, nowMs = N
   return new Set(verdicts.filter(({ keep }) => keep).map(({ id }) => id));
 }
 
-test('never prunes the newest snapshot or the newest restore-tested one', () => {
+test('never prunes the newest snapshot or the newest restore-tested one', async () => {
   const property = fc.property(anyEntries, counted, (entries, policy) => {
     const kept = keptOf(entries, policy);
     const newestFirst = [...entries].sort(byHistory);
@@ -76,28 +76,28 @@ test('never prunes the newest snapshot or the newest restore-tested one', () => 
       if (entry !== undefined) expect(kept).toContain(entry.id);
     }
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test('pruning is idempotent', () => {
+test('pruning is idempotent', async () => {
   const property = fc.property(anyEntries, counted, (entries, policy) => {
     const kept = keptOf(entries, policy);
     const remaining = entries.filter(({ id }) => kept.has(id));
     expect(keptOf(remaining, policy)).toEqual(kept);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test('a snapshot that is pruned now would also be pruned at any later time', () => {
+test('a snapshot that is pruned now would also be pruned at any later time', async () => {
   const later = fc.integer({ min: 0, max: 400 * DAY_MS });
   const property = fc.property(anyEntries, uncounted, later, (entries, policy, laterMs) => {
     const now = keptOf(entries, policy);
     for (const id of keptOf(entries, policy, NOW_MS + laterMs)) expect(now).toContain(id);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test('a policy with longer periods never prunes more', () => {
+test('a policy with longer periods never prunes more', async () => {
   const property = fc.property(anyEntries, uncounted, uncounted, (entries, one, other) => {
     const more: RetentionPolicy = {
       allMs: Math.max(one.allMs, other.allMs),
@@ -108,10 +108,10 @@ test('a policy with longer periods never prunes more', () => {
     const kept = keptOf(entries, more);
     for (const id of keptOf(entries, one)) expect(kept).toContain(id);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test('a larger count never prunes more, and a count only reduces what the tiers keep', () => {
+test('a larger count never prunes more, and a count only reduces what the tiers keep', async () => {
   const counts = fc.tuple(fc.integer({ min: 1, max: 12 }), fc.integer({ min: 0, max: 12 }));
   const property = fc.property(anyEntries, uncounted, counts, (entries, policy, [count, more]) => {
     const few = keptOf(entries, { ...policy, count });
@@ -120,15 +120,15 @@ test('a larger count never prunes more, and a count only reduces what the tiers 
     for (const id of few) expect(larger).toContain(id);
     for (const id of larger) expect(all).toContain(id);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test('without force, a plan is either applied in full or prunes nothing', () => {
+test('without force, a plan is either applied in full or prunes nothing', async () => {
   const property = fc.property(anyEntries, counted, (entries, policy) => {
     const request = { entries, lineage: 'oak', policy, nowMs: NOW_MS };
     const { verdicts, refusal } = planRetention(request);
     const kept = verdicts.filter(({ keep }) => keep).length;
     expect(kept).toBe(refusal === null ? keptOf(entries, policy).size : entries.length);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });

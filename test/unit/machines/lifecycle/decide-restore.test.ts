@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { StoreFact } from '../../../../machines/backup/snapshot-facts.ts';
 import { ownDataId } from '../../../../machines/backup/snapshot-id.ts';
@@ -1142,8 +1142,8 @@ describe('for any facts', () => {
   let cases: { facts: LifecycleFacts; path: string | null }[] = [];
 
   // Generating the facts takes most of the time, so all rules are checked on the same ones.
-  beforeAll(() => {
-    cases = fc.sample(anyFacts, { numRuns: 20_000, seed: 4 }).map((facts) => {
+  beforeAll(async () => {
+    cases = (await fc.sample(anyFacts, { numRuns: 20_000, seed: 4 })).map((facts) => {
       const decision = decide(facts);
       return { facts, path: decision.kind === 'act' ? decision.path : null };
     });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { NodeContext } from '../../../../machines/context.ts';
 import type { OwnData } from '../../../../machines/disk-facts.ts';
 import type { ClusterAnswer, Peer } from '../../../../machines/facts.ts';

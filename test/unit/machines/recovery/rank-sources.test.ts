@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   rankSources,
@@ -245,14 +245,14 @@ describe('the best recovery source', () => {
     expect(rank([survivor('a'), ofAnother], []).best?.revision).toBe(900);
   });
 
-  test('always has the highest revision of all sources', () => {
+  test('always has the highest revision of all sources', async () => {
     const status = fc.record({
       revision: fc.integer({ min: 2, max: 50 }),
       raftTerm: fc.nat(5),
       index: fc.nat(),
     });
     const record = fc.record({ revision: fc.integer({ min: 2, max: 50 }), raftTerm: fc.nat(5) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(status, { minLength: 1 }), fc.array(record), (statuses, records) => {
         const { best, sources } = rank(
           statuses.map((one, index) => survivor(`n${index}`, one)),

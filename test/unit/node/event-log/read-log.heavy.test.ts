@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { E2dError } from '../../../../src/base/errors/e2d-error.ts';
 import {
@@ -195,7 +195,7 @@ describe('no bytes whatever', () => {
   };
 
   test('make the reader fail without a clear message', async () => {
-    await fc.assert(fc.asyncProperty(fc.uint8Array({ maxLength: 500 }), expectOnlyE2dErrors), {
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 500 }), expectOnlyE2dErrors), {
       numRuns: 500,
     });
   });
@@ -203,7 +203,7 @@ describe('no bytes whatever', () => {
   test('put into a log do, nor into a compressed one', async () => {
     const text = Buffer.from(await recorded());
     const change = fc.tuple(fc.nat(text.length - 1), fc.uint8Array({ maxLength: 8 }), fc.boolean());
-    const property = fc.asyncProperty(fc.array(change, { maxLength: 4 }), async (changes) => {
+    const property = fc.property(fc.array(change, { maxLength: 4 }), async (changes) => {
       let bytes: Uint8Array = Buffer.from(text);
       for (const [at, replacement] of changes)
         bytes = Buffer.concat([bytes.subarray(0, at), replacement, bytes.subarray(at + 1)]);
@@ -227,7 +227,7 @@ describe('no bytes whatever', () => {
       },
       { requiredKeys: [] },
     );
-    const property = fc.asyncProperty(fc.array(line, { maxLength: 5 }), async (lines) => {
+    const property = fc.property(fc.array(line, { maxLength: 5 }), async (lines) => {
       const text = lines.map((value) =>
         JSON.stringify(value, (_, inner) => (typeof inner === 'bigint' ? 1 : inner)),
       );

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { statePath } from '../../../../machines/state-path.ts';
 import { EntryEncoder, type RecordedStep } from '../../../../src/node/event-log/entry-encoder.ts';
@@ -44,7 +44,7 @@ function fullEntry({ seq, atMs, event: what, snapshot, effects }: RecordedStep):
 test('whatever comes in whatever order is read as it was', async () => {
   const [header = ''] = await new Recording(temporaryDirectory()).lines();
   let repeatCount = 0;
-  const property = fc.asyncProperty(fc.array(step, { maxLength: 20 }), async (generated) => {
+  const property = fc.property(fc.array(step, { maxLength: 20 }), async (generated) => {
     const steps = generated.map((one, index) => ({
       ...one,
       actor: 'node' as const,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { renderPlayground } from '../../../../src/tools/playground/render.ts';
 import { splitState } from '../../../../src/tools/playground/render-nodes.ts';
@@ -47,13 +47,13 @@ describe('the screen', () => {
     expect(lines.at(-1)).toBe('n2: k K x r p w c h  ? help  q quit');
   });
 
-  test('never exceeds its size', () => {
+  test('never exceeds its size', async () => {
     const size = fc.record({
       columns: fc.integer({ min: 1, max: 200 }),
       rows: fc.integer({ min: 1, max: 60 }),
       colour: fc.constant(false),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(size, fc.boolean(), (one, showsHelp) => {
         const lines = linesOf({ ...wiped, showsHelp }, one);
         expect(lines).toHaveLength(one.rows);

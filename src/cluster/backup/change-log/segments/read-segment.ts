@@ -77,7 +77,7 @@ export function* parseSegment(
 ): Generator<StoredRevision> {
   const parser = new SegmentParser(options);
   const lines = { bytes, text: decodeLines(bytes) };
-  for (let start = 0; start < bytes.length; ) {
+  for (let start = 0; start < bytes.length;) {
     const end = lines.text.indexOf('\n', start);
     if (end < 0) throw truncatedLineError();
     const revision = parser.add(lines, start, end);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   idFromWire,
@@ -14,8 +14,8 @@ test('an id from the wire is formatted as etcd logs it', () => {
   expect(idFromWire('255')).toBe('ff');
 });
 
-test('every id round-trips', () => {
-  fc.assert(
+test('every id round-trips', async () => {
+  await fc.assert(
     fc.property(uint64, (id) => {
       expect(idToWire(idFromWire(String(id)))).toBe(String(id));
       expect(idFromWire(String(id))).toMatch(/^(0|[1-9a-f][0-9a-f]*)$/);

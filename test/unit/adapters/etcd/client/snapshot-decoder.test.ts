@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { SnapshotDecoder } from '../../../../../src/adapters/etcd/client/snapshot-decoder.ts';
 import { snapshotMessage } from '../../../../support/grpc-snapshot-server.ts';
@@ -24,9 +24,9 @@ const messages = fc.array(
 );
 
 describe('the snapshot message decoder', () => {
-  test('returns the same blobs for any chunk boundaries', () => {
+  test('returns the same blobs for any chunk boundaries', async () => {
     const sizes = fc.array(fc.integer({ min: 1, max: 300 }), { minLength: 1, maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(messages, sizes, (sent, cuts) => {
         const bytes = Buffer.concat(sent.map((one) => snapshotMessage(one)));
         const { blob, decoder } = decode(bytes, cuts);
@@ -65,8 +65,8 @@ describe('the snapshot message decoder', () => {
     expect(decode(snapshotMessage({ blob, remaining: 0 })).decoder.betweenMessages).toBe(true);
   });
 
-  test('throws only its own error for any input', () => {
-    fc.assert(
+  test('throws only its own error for any input', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
         try {
           decode(bytes, [7]);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { prefixesOverlap, prefixRange } from '../../../../../src/adapters/etcd/users/key-range.ts';
 
@@ -20,12 +20,14 @@ function isWithin(key: string, { key: from, end }: ReturnType<typeof prefixRange
   return Buffer.compare(from, bytes) <= 0 && Buffer.compare(bytes, end) < 0;
 }
 
-test('a key is in the range of a prefix exactly when it starts with it', () => {
+test('a key is in the range of a prefix exactly when it starts with it', async () => {
   const unit = fc.constantFrom('a', 'b', '/', '0', '\0', '\x7f', 'é', '\uffff', '\u{10FFFF}');
   const text = fc.string({ unit, maxLength: 6 });
   const prefix = fc.string({ unit, minLength: 1, maxLength: 3 });
-  fc.assert(fc.property(prefix, text, (start, rest) => isWithin(start + rest, prefixRange(start))));
-  fc.assert(
+  await fc.assert(
+    fc.property(prefix, text, (start, rest) => isWithin(start + rest, prefixRange(start))),
+  );
+  await fc.assert(
     fc.property(prefix, text, (start, key) => {
       return isWithin(key, prefixRange(start)) === key.startsWith(start);
     }),

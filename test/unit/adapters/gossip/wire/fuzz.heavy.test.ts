@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compress } from '../../../../../src/adapters/gossip/wire/compression.ts';
 import { addCrc } from '../../../../../src/adapters/gossip/wire/crc.ts';
@@ -94,16 +94,16 @@ function timed(run: () => void): number {
 }
 
 describe('arbitrary input', () => {
-  test('packets', () => {
-    fc.assert(fc.property(hostile, checkPacket), { seed: 4, numRuns: randomRuns(4000) });
+  test('packets', async () => {
+    await fc.assert(fc.property(hostile, checkPacket), { seed: 4, numRuns: randomRuns(4000) });
   });
 
-  test('streams', () => {
+  test('streams', async () => {
     const property = fc.property(hostile, fc.nat(600), checkStream);
-    fc.assert(property, { seed: 5, numRuns: randomRuns(1500) });
+    await fc.assert(property, { seed: 5, numRuns: randomRuns(1500) });
   });
 
-  test('noise that decrypts', () => {
+  test('noise that decrypts', async () => {
     const property = fc.property(
       fc.oneof(typedNoise, mutated),
       fc.constantFrom(0, 1),
@@ -115,7 +115,7 @@ describe('arbitrary input', () => {
         expect(problems.map(({ code }) => code)).not.toContain('undecryptable');
       },
     );
-    fc.assert(property, { seed: 6, numRuns: randomRuns(500) });
+    await fc.assert(property, { seed: 6, numRuns: randomRuns(500) });
   });
 
   test('every vector truncated at every position', () => {

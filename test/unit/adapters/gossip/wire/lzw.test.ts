@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { lzwDecode, lzwEncode } from '../../../../../src/adapters/gossip/wire/lzw.ts';
 import { fromHex, toHex, vectors } from './vectors.ts';
@@ -18,7 +18,7 @@ describe('vectors of Go compress/lzw', () => {
   });
 });
 
-test('any bytes round-trip, also past a full table', () => {
+test('any bytes round-trip, also past a full table', async () => {
   const bytes = fc.oneof(
     fc.uint8Array({ maxLength: 300 }),
     fc.uint8Array({ minLength: 4000, maxLength: 20_000 }),
@@ -27,7 +27,7 @@ test('any bytes round-trip, also past a full table', () => {
   const property = fc.property(bytes, (input) => {
     expect(Buffer.compare(lzwDecode(lzwEncode(input), LIMIT), input)).toBe(0);
   });
-  fc.assert(property, { seed: 11, numRuns: 60 });
+  await fc.assert(property, { seed: 11, numRuns: 60 });
 });
 
 test('input without any repeated pair, which grows the most', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { MAX_COMPOUND_PARTS } from '../../../../../src/adapters/gossip/wire/compound.ts';
 import { decodePacket } from '../../../../../src/adapters/gossip/wire/packet-decode.ts';
@@ -18,13 +18,13 @@ const framing = fc.record({
   compress: fc.boolean(),
 });
 
-test('packets of any messages in any framing', () => {
+test('packets of any messages in any framing', async () => {
   const messages = fc.array(packetMessage, { minLength: 1, maxLength: 8 });
   const property = fc.property(messages, framing, fc.boolean(), (sent, options, crc) => {
     const packet = encodePacket(sent, { ...options, crc });
     expect(decodePacket(packet, options)).toEqual({ messages: sent, problems: [] });
   });
-  fc.assert(property, { seed: 1, numRuns: 500 });
+  await fc.assert(property, { seed: 1, numRuns: 500 });
 });
 
 test('at most 127 messages fit in a packet, and they round-trip', () => {
@@ -46,7 +46,7 @@ function feed(decoder: StreamDecoder, bytes: Uint8Array, cuts: readonly number[]
   return decoder.push(bytes.subarray(from));
 }
 
-test('streams of any message in any framing and any chunks', () => {
+test('streams of any message in any framing and any chunks', async () => {
   const cuts = fc.array(fc.nat(5000), { maxLength: 6 });
   const dialler = fc.boolean();
   const all = fc.tuple(streamMessage, framing, cuts, dialler);
@@ -58,15 +58,15 @@ test('streams of any message in any framing and any chunks', () => {
     const decoder = new StreamDecoder({ ...options, role: receiver });
     expect(feed(decoder, bytes, offsets)).toEqual({ kind: 'message', message, problems: [] });
   });
-  fc.assert(property, { seed: 2, numRuns: 400 });
+  await fc.assert(property, { seed: 2, numRuns: 400 });
 });
 
-test('streams byte by byte', () => {
+test('streams byte by byte', async () => {
   const property = fc.property(streamMessage, framing, (message, options) => {
     const bytes = encodeStream(message, { ...options, role: 'dialler' });
     const decoder = new StreamDecoder({ ...options, role: 'acceptor' });
     const offsets = Array.from(bytes.keys());
     expect(feed(decoder, bytes, offsets)).toEqual({ kind: 'message', message, problems: [] });
   });
-  fc.assert(property, { seed: 3, numRuns: 25 });
+  await fc.assert(property, { seed: 3, numRuns: 25 });
 });

@@ -103,7 +103,7 @@ export class ScriptedHistory {
   async *#watch(from: number, signal: AbortSignal) {
     yield { revision: this.revision, events: [], isPartial: false };
     if (from < this.compacted) throw new CompactedError(this.compacted);
-    for (let next = from; ; ) {
+    for (let next = from; ;) {
       while (this.revision < next) await once(this.#changes, 'write', { signal });
       const events = eventsOf(this.writes).filter(({ revision }) => revision >= next);
       next = this.revision + 1;

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { constants, crc32, deflateRawSync, gunzipSync, gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { gunzip } from '../../../../../src/cluster/backup/formats/gunzip.ts';
 import { gzip, gzipStored } from '../../../../../src/cluster/backup/formats/gzip.ts';
@@ -21,7 +21,7 @@ describe.each([
     );
     const sizes = fc.array(fc.integer({ min: 500, max: 70_000 }), { minLength: 1 });
     await fc.assert(
-      fc.asyncProperty(content, sizes, async (bytes, chunking) => {
+      fc.property(content, sizes, async (bytes, chunking) => {
         const zipped = await joined(write(chunksOf(bytes, chunking)));
         expect(Buffer.compare(gunzipSync(zipped), bytes)).toBe(0);
         const unzipped = await joined(gunzip(chunksOf(zipped, chunking)));

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { packSnapshot } from '../../../../../src/cluster/backup/formats/pack-snapshot.ts';
 import { unpackSnapshot } from '../../../../../src/cluster/backup/formats/unpack-snapshot.ts';
@@ -34,7 +34,7 @@ describe('a packed snapshot', () => {
     const key = fc.option(fc.integer({ min: 1, max: 255 }).map(keyOf));
     const sizes = fc.array(fc.integer({ min: 1, max: 70_000 }), { minLength: 1, maxLength: 5 });
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.record({ content, key, sizes, compression: fc.constantFrom(...compressions) }),
         async (sample) => {
           const { stored, summary } = await packed(sample.content, sample, sample.sizes);

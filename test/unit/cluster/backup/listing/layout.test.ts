@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   makeSnapshotId,
@@ -22,7 +22,7 @@ describe('the id of a snapshot', () => {
     expect(id).toBe('2026-11-21T10:00:00Z-000000012345-a1b2c3');
   });
 
-  test('round-trips, and sorts by time and then by revision', () => {
+  test('round-trips, and sorts by time and then by revision', async () => {
     const anyParts = fc.record({
       takenAtMs: fc.integer({ min: 0, max: 4_000_000_000 }).map((seconds) => seconds * 1000),
       revision: fc.integer({ min: 0, max: 1e12 - 1 }),
@@ -34,7 +34,7 @@ describe('the id of a snapshot', () => {
       const order = one.takenAtMs - other.takenAtMs || one.revision - other.revision;
       if (order !== 0) expect(a < b).toBe(order < 0);
     });
-    fc.assert(property, { numRuns: 300 });
+    await fc.assert(property, { numRuns: 300 });
   });
 
   test.each([

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { currentLineage } from '../../../../../machines/backup/graph/current-lineage.ts';
 import { lineagesSince, takeoverPoints } from '../../../../../machines/backup/graph/lineages.ts';
@@ -275,7 +275,7 @@ test('gives the reason why each snapshot is or is not a candidate', () => {
   );
 });
 
-test('classifies each snapshot exactly once, regardless of input order', () => {
+test('classifies each snapshot exactly once, regardless of input order', async () => {
   const names = fc.constantFrom('a', 'b', 'c', 'd');
   const anySpec = fc.record({
     lineage: names,
@@ -304,7 +304,7 @@ test('classifies each snapshot exactly once, regardless of input order', () => {
       if (known !== null && entries.length > 0) expect(current.lineage).toBe(known);
     },
   );
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 test('S5: a restore raises the revision above any that clients may have seen', () => {

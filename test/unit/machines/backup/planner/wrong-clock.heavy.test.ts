@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { historiesOfLineage } from '../../../../../machines/backup/graph/histories.ts';
 import { continuityOf, rangesOf } from '../../../../../machines/backup/planner/ranges.ts';
@@ -233,7 +233,7 @@ describe('S26: a wrong clock', () => {
       return { ticks, wrong, isExternal };
     });
 
-  test('never yields the wrong revision, and the ranges show what works', () => {
+  test('never yields the wrong revision, and the ranges show what works', async () => {
     const property = fc.property(stories, (story) => {
       const { store, revisions, revisionAt, ranges } = backUp(story);
       const { from, to } = story.wrong;
@@ -254,6 +254,6 @@ describe('S26: a wrong clock', () => {
       const latest = store.plan({ kind: 'latest' });
       expect(latest).toMatchObject({ revision: revisions.at(-1) });
     });
-    fc.assert(property, { numRuns: 150 });
+    await fc.assert(property, { numRuns: 150 });
   });
 });

@@ -1,4 +1,4 @@
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -7,8 +7,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { childEnvironment } from '../../support/test-node.ts';
 
-const runtime = process.env['TEST_NODE'] ?? 'node26';
-const isInstalled = spawnSync(runtime, ['--version']).status === 0;
+/** The options of the other fault tests could hide a warning. */
+const runtime = process.execPath;
 const dist = resolve(import.meta.dirname, '../../../dist');
 
 /** Node.js starts each warning with its process ID. */
@@ -27,7 +27,7 @@ const application = `
   console.log((await db.people.insert({ name: 'Ada' })).name);
   db.close();`;
 
-describe.skipIf(!isInstalled)(`mutual TLS to IP addresses on ${runtime}`, () => {
+describe('mutual TLS to IP addresses', () => {
   let cluster: TestCluster;
 
   beforeAll(async () => {
