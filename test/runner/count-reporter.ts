@@ -22,7 +22,7 @@ export default class CountReporter implements Reporter {
     const skipped: string[] = [];
     for (const module of modules) {
       const file = relative(projectDirectory, module.moduleId);
-      if (module.errors().length > 0) {
+      if ([module, ...module.children.allSuites()].some((one) => one.errors().length > 0)) {
         count.failed += 1;
         failed.push(file);
       }
