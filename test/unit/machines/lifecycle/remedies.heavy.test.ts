@@ -14,7 +14,7 @@ import { evidence, member, policy, removalOfGone } from '../../../support/builde
 import { commandProblems } from '../../../support/command-problems.ts';
 import { clustersWithoutQuorum, type Drawn, sampleClusters } from './sampled-clusters.ts';
 
-const clusters = sampleClusters(1_500);
+const clusters = await sampleClusters(1_500);
 const remediesOf = (node: NodeSnapshot) => waitingFor(node)?.remedies ?? [];
 const acts = ({ context }: NodeSnapshot) => context.decision?.kind === 'act';
 const waitsBeforeStart = clusters.flatMap((cluster) =>

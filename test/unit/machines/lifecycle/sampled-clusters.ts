@@ -108,10 +108,11 @@ const anyCluster = fc.record({
 export type Drawn = typeof anyCluster extends fc.Arbitrary<infer Value> ? Value : never;
 
 /** Draws clusters without a running etcd. Each live node decides on what the others announce. */
-export function sampleClusters(count: number) {
-  return fc
-    .sample(anyCluster, { numRuns: count, unbiased: true })
-    .map((drawn) => ({ drawn, nodes: liveNodesOf(drawn) }));
+export async function sampleClusters(count: number) {
+  return (await fc.sample(anyCluster, { numRuns: count, unbiased: true })).map((drawn) => ({
+    drawn,
+    nodes: liveNodesOf(drawn),
+  }));
 }
 
 function liveNodesOf({ disks, third, store, around, restorePolicy }: Drawn): NodeSnapshot[] {
