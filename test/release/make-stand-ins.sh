@@ -54,7 +54,8 @@ make_tools() {
 
 # The packages are only unpacked, because their scripts cannot run on another architecture.
 make_debian() {
-  debootstrap --foreign --arch="$1" --variant=minbase --include=curl bookworm . > /dev/null
+  debootstrap --foreign --arch="$1" --variant=minbase --include=curl,libatomic1 bookworm . \
+    > /dev/null
   unpack_packages var/cache/apt/archives/*.deb
   # In a container, debootstrap leaves a symbolic link as proc.
   rm -rf debootstrap dev proc var/lib/apt/lists usr/share/{doc,man,locale,info}

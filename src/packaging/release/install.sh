@@ -59,7 +59,8 @@ main() {
   version=$("$work/e2d" version 2> "$work/error") || has_cache=false
   $has_cache || version=$(CACHE_DIRECTORY=$work "$work/e2d" version) ||
     fail "the binary does not run here. $directory needs about 300 MB free, and must not be" \
-      'mounted with noexec. The machine needs glibc 2.28 or later, libstdc++, libatomic, tar and gzip.'
+      'mounted with noexec. The machine needs glibc 2.28 or later, libstdc++, libatomic, tar and' \
+      'gzip.'
   mv -fT "$work/e2d" "$directory/e2d"
 
   echo "Installed $version as $directory/e2d"
