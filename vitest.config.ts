@@ -112,6 +112,8 @@ export default defineConfig({
     globalSetup: [isolation],
     // The compiled source does not follow changes.
     watch: false,
+    // A cached module would import the compiled source of another run, which that run deletes.
+    fsModuleCache: false,
     sequence: { sequencer: SlowestFirst },
     projects: [
       shared({

@@ -29,6 +29,7 @@ export class TestRunner {
       config: false,
       watch: false,
       cache: false,
+      fsModuleCache: false,
       globalSetup: ['test/support/isolation.ts'],
       reporters: [{}],
       server: { deps: { external: [/e2d-guards-/] } },
