@@ -23,10 +23,8 @@ export default async function prepareRealTools(): Promise<void> {
   process.env['TEST_ETCD_VERSION'] = version;
   const notes = warnings.map((warning) => ` ${warning}`).join('');
   process.stderr.write(`Tests run etcd ${version} of ${dir}.${notes}\n`);
-  // Each Node.js needs its own code cache. A build keeps the files of the previous one.
-  const faultsNode = process.env['TEST_FAULTS_NODE'];
-  if (faultsNode !== undefined) build(faultsNode);
-  build(process.execPath);
+  // A code cache serves only one set of V8 options, so it goes to the most frequent processes.
+  build(process.env['TEST_FAULTS_NODE'] ?? process.execPath);
   process.env['TEST_TOOLS_READY'] = '1';
 }
 
