@@ -1,11 +1,21 @@
 /** A test runs this in a separate process, so that it measures only the store's memory. */
 import { openS3Store } from '../../../../src/adapters/object-stores/s3/store.ts';
-import { bounds, KEY, location, mebibytes, noSettings } from './s3-fixture.ts';
+import { bounds, KEY, location, MIB, mebibytes, noSettings } from './s3-fixture.ts';
 
 const [endpoint = '', sizeText = ''] = process.argv.slice(2);
 const size = Number(sizeText);
 const settings = { ...noSettings, endpoint, accessKey: KEY, region: 'us-east-1' };
 const { objects } = await openS3Store(location, settings);
+
+let uncollectedBytes = 0;
+
+/** V8 lets about 64 MB of dead buffers build up, which would hide what the store itself holds. */
+function collectAfter(bytes: number): void {
+  uncollectedBytes += bytes;
+  if (uncollectedBytes < 8 * MIB) return;
+  uncollectedBytes = 0;
+  globalThis.gc?.();
+}
 
 function extraMib(): number {
   return Math.round((process.resourceUsage().maxRSS - before) / 1024);
@@ -19,7 +29,10 @@ async function measureMibPerSecond(work: () => Promise<number>): Promise<number>
 
 async function download(key: string): Promise<number> {
   let bytes = 0;
-  for await (const piece of await objects.read(key, bounds())) bytes += piece.length;
+  for await (const piece of await objects.read(key, bounds())) {
+    bytes += piece.length;
+    collectAfter(piece.length);
+  }
   return bytes / 1024 / 1024;
 }
 
@@ -31,6 +44,7 @@ async function upload(key: string, pieces: number): Promise<number> {
 /** Splits the body into small chunks, as etcd's snapshots and gzip deliver it. */
 async function* inSmallPieces(body: AsyncIterable<Buffer>) {
   for await (const piece of body) {
+    collectAfter(piece.length);
     for (let at = 0; at < piece.length; at += 65_536) yield piece.subarray(at, at + 65_536);
   }
 }

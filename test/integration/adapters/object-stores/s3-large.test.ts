@@ -9,6 +9,7 @@ const script = fileURLToPath(new URL('./s3-large-process.ts', import.meta.url));
 test('uploads and downloads 300 MiB with little memory', async () => {
   const server = await startServer();
   const { stdout } = await promisify(execFile)(process.execPath, [
+    '--expose-gc',
     '--import',
     'tsx',
     script,
@@ -16,7 +17,7 @@ test('uploads and downloads 300 MiB with little memory', async () => {
     '300',
   ]);
   const measured = JSON.parse(stdout) as Readonly<Record<string, number>>;
-  expect(measured['extraMib']).toBeLessThan(72);
+  expect(measured['extraMib']).toBeLessThan(40);
   expect(server.objects()).toContainEqual({
     bucket: 'backups',
     key: 'prod/etcd/large',
