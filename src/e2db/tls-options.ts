@@ -22,7 +22,7 @@ export function tlsOptionsLikeEtcd({ ca, cert, key }: PemFiles): SecureContextOp
     key: key && standardKey(key),
     // Go trusts every certificate in the CA file. OpenSSL would also need the root above it.
     allowPartialTrustChain: ca !== undefined,
-    // Go accepts RSA keys of 1024 bits, which Node.js 24 refuses by default.
+    // Go accepts RSA keys of 1024 bits, which Node.js refuses by default.
     ciphers: `${tls.DEFAULT_CIPHERS}:@SECLEVEL=1`,
   };
 }

@@ -51,7 +51,9 @@ async function verdictsOn(files: Files) {
 
 async function outcomeOf(etcd: EtcdProcess): Promise<'serves' | 'fails' | null> {
   if (!existsSync(`/proc/${etcd.pid}`)) return 'fails';
-  const tls = { ca: clean.ca, cert: pair.certificate, key: pair.key, agent: false };
+  // Node.js refuses an RSA key of 1024 bits by default, and the question is what etcd accepts.
+  const ciphers = 'DEFAULT:@SECLEVEL=1';
+  const tls = { ca: clean.ca, cert: pair.certificate, key: pair.key, agent: false, ciphers };
   return new Promise((resolve) => {
     get(`${etcd.clientUrl}/version`, { ...tls, signal: AbortSignal.timeout(5_000) }, (response) => {
       response.resume();
