@@ -48,7 +48,11 @@ async function isBackedUp(): Promise<void> {
   const { revision } = await cluster.node(0).gateway.status();
   await waitUntil(
     async () => ((await cluster.node(0).report()).snapshots?.changes?.revision ?? 0) >= revision,
-    { what: `revision ${revision} is backed up`, withinMs: 60_000 },
+    {
+      what: `revision ${revision} is backed up`,
+      withinMs: 60_000,
+      explain: () => cluster.explain(),
+    },
   );
 }
 
@@ -263,6 +267,12 @@ test('a node warns that its unencrypted backup has the Secrets of Kubernetes', a
   node.start();
   await node.hasLogged(warning, 60_000);
   await node.isSettled();
+  // The gap may need a new snapshot. It must not take the next test's writes from the change log.
+  const hasUploaded = async () => {
+    await put('/restarted', '');
+    return (await node.report()).snapshots?.changes?.revision;
+  };
+  await waitUntil(hasUploaded, { what: 'the change log continues', withinMs: 60_000 });
 });
 
 test("S22: without e2d, both commands write to the node's own etcd, and to no other cluster", async () => {
