@@ -62,7 +62,10 @@ test('S38: a member that both the majority and the backup contradict is replaced
   await damageValue(crashed.dataDir, correct, wrong);
   const file = join(cluster.directory, 'copy.db');
   const saved = await crashed.run('snapshot', 'save', '--output', file);
-  expect(saved, saved.stderr).toMatchObject({ code: 0, stderr: expect.stringContaining('S38') });
+  expect(saved, saved.code === 0 ? '' : await cluster.explain()).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('S38'),
+  });
   expect((await readFile(file)).includes(wrong)).toBe(false);
   const check = await crashed.run('etcd', 'check');
   expect(check.stdout).toContain(`The data on ${crashed.name} differs from the backup`);
