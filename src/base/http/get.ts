@@ -46,11 +46,11 @@ function failIfProxyRefuses(request: ClientRequest, fail: (error: Error) => void
 }
 
 async function tunnelTo(url: URL, proxy: HttpProxy, signal: AbortSignal): Promise<RequestOptions> {
-  const { HttpsProxyAgent } = await import('https-proxy-agent');
+  const { TunnelAgent } = await import('./tunnel-agent.ts');
   const headers = proxy.authorization ? { 'Proxy-Authorization': proxy.authorization } : {};
   return {
     // Aborting the request alone would not close a connection that waits for the proxy's answer.
-    agent: new HttpsProxyAgent(proxy.url, { headers, signal }),
+    agent: new TunnelAgent(proxy.url, { headers, signal }),
     // For an IP address, the agent would compare the certificate with the proxy's name.
     checkServerIdentity: (_, certificate) =>
       loadTls().checkServerIdentity(hostOf(url), certificate),

@@ -176,8 +176,8 @@ async function routedHandler(
 ): Promise<RequestHandler> {
   const trust = caCertFile === undefined ? {} : { ca: await readCaCertificates(caCertFile) };
   if (proxy === undefined) return proxyHandler(handlerFor, trust);
-  const { HttpsProxyAgent } = await import('https-proxy-agent');
-  const agent = new HttpsProxyAgent(proxy, { keepAlive: true, ...trust });
+  const { TunnelAgent } = await import('../../../base/http/tunnel-agent.ts');
+  const agent = new TunnelAgent(proxy, { keepAlive: true, ...trust });
   // The constructor's options apply to the proxy connection. These apply to the service behind it.
   Object.assign(agent.options, trust);
   return handlerFor({ httpAgent: agent, httpsAgent: agent });
