@@ -140,9 +140,12 @@ async function compareWith(
     atStart === undefined &&
     (earlier.snapshots.some(isOpen) || (isNewer && !evidence.hasOtherDigest));
   const followsRestore = hasOtherKeys(evidence) && !isExplained;
+  // S38: a lost cluster that returns must still agree with its own backup.
+  const returned = open[lost.length];
+  const hasOwnWitness = before !== undefined && returned?.lineage === before.newest.record.lineage;
   return {
     succession: { ...withLost(lost), ...(followsRestore && { followsRestore }) },
-    isOtherCluster: lost.at(-1)?.lineage !== open.at(-1)?.lineage,
+    isOtherCluster: !hasOwnWitness && lost.at(-1)?.lineage !== open.at(-1)?.lineage,
     data: lost.includes(ofLast.cluster) ? 'lost' : ofLast.keys?.stored === 0 ? 'empty' : 'kept',
   };
 }

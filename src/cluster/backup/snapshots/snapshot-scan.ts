@@ -34,7 +34,7 @@ export interface FirstSnapshot {
 
 export interface SuccessionVerdict {
   readonly succession: Succession;
-  /** The cluster of the previous lineage has lost its data, or was replaced by the lost one. */
+  /** The snapshot was judged by another cluster's backup: a lost one, or its empty replacement. */
   readonly isOtherCluster: boolean;
 }
 
