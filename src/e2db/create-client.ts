@@ -24,9 +24,9 @@ interface Connector {
 /**
  * Returns a client that accepts the same certificates as etcd, for which etcd3 has no option.
  *
- * It also sends no IP address as the TLS server name. RFC 6066 forbids that, so Node.js 20 warns
- * and Node.js 26 throws, but gRPC always does it. The certificate is still verified against the
- * address, which gRPC also passes as `host`.
+ * It also sends no IP address as the TLS server name. RFC 6066 forbids that, so Node.js throws, but
+ * gRPC always does it. The certificate is still verified against the address, which gRPC also
+ * passes as `host`.
  *
  * The daemon imports this file too. It lives here because e2db must not depend on the daemon.
  */

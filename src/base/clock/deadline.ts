@@ -45,8 +45,8 @@ export function hasExpired(signal: AbortSignal): boolean {
 }
 
 /**
- * Returns a signal that aborts with the first of `signals`. Use `deadline` to add a timeout. On
- * Node.js 20, each call leaves an entry in each of `signals`, so frequent work uses `linkedTo`.
+ * Returns a signal that aborts with the first of `signals`. Use `deadline` to add a timeout. While
+ * it has a listener, `signals` keep it in memory, so frequent work uses `linkedTo`.
  */
 export function anySignal(signals: readonly (AbortSignal | undefined)[]): AbortSignal {
   return AbortSignal.any(signals.filter((signal) => signal !== undefined));

@@ -22,7 +22,7 @@ function objectsWith(read: CloudService['read'], send = async () => {}): CloudOb
 }
 
 test('requests leave nothing on a long-lived signal', async () => {
-  // On Node.js 20, each call leaves an entry in its sources that is never removed.
+  // Its sources keep each result in memory if a library leaves a listener on it.
   const any = vi.spyOn(AbortSignal, 'any');
   onTestFinished(() => any.mockRestore());
   const { signal } = new AbortController();
