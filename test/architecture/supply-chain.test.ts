@@ -25,7 +25,7 @@ const directDependencies = {
   echarts: 'the charts of e2d usage --html; it runs only in the browser',
   etcd3: 'calls to etcd',
   'google-auth-library': 'identities of Google',
-  'https-proxy-agent': 'proxies for S3, downloads and heartbeats',
+  'https-proxy-agent': 'proxies for downloads and heartbeats',
   pino: 'the log',
   pkijs: 'certificates',
   protobufjs: "etcd's messages; gRPC already depends on it",

@@ -64,6 +64,23 @@ export async function startProxy(targetPort: number) {
   return proxy;
 }
 
+/**
+ * Returns the variables that make a process stall in each TLS handshake. As on a busy machine, the
+ * server's first answer then arrives before the request has its socket.
+ */
+export function stallInHandshakes(directory: string) {
+  const file = join(directory, 'stall.cjs');
+  const script = `const tls = require('node:tls');
+    const { connect } = tls;
+    tls.connect = (...args) => {
+      const socket = connect(...args);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200);
+      return socket;
+    };`;
+  writeFileSync(file, script);
+  return { NODE_OPTIONS: `--require ${file}` };
+}
+
 export function redirectTo(location: string): RequestListener {
   return (_, response) => void response.writeHead(302, { location }).end();
 }

@@ -10,7 +10,13 @@ import { pause } from '../../base/clock/pause.ts';
 import { hostPort } from '../../base/config/address.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
 import { ProxyRefusedError } from '../../base/http/get.ts';
-import { configuredProxy, hostOf, proxyFor } from '../../base/http/proxy.ts';
+import {
+  configuredProxy,
+  type HttpProxy,
+  hostOf,
+  proxyAt,
+  proxyFor,
+} from '../../base/http/proxy.ts';
 import { noteDirectRoute } from './direct-routes.ts';
 
 /** The proxy may never answer, and the AWS clients wait only five seconds for a connection. */
@@ -25,7 +31,19 @@ const bypasses = new WeakSet<Duplex>();
  * if the proxy fails. Earlier releases preferred that, so `NO_PROXY` may lack a private endpoint.
  */
 export function cloudAgent(options: AgentOptions = {}): Agent | undefined {
-  return configuredProxy(process.env) ? new CloudAgent(options) : undefined;
+  return configuredProxy(process.env) ? new CloudAgent(connectEitherWay, options) : undefined;
+}
+
+/** Returns agents that connect only through this proxy. Their `ca` also applies to the proxy. */
+export function tunnelAgents(proxyUrl: string, options: AgentOptions) {
+  const tunnel = async (to: ConnectionOptions, signal: AbortSignal) =>
+    openTunnel(addressOf(to), proxyAt(new URL(proxyUrl)), { ca: options.ca, signal });
+  const secure: Connect = async (to, signal) =>
+    handshake({ ...to, socket: await tunnel(to, signal) }, signal);
+  return {
+    httpAgent: new CloudAgent(tunnel, { ...options, protocol: 'http:', defaultPort: 80 }),
+    httpsAgent: new CloudAgent(secure, options),
+  };
 }
 
 export function usesProxy(address: string): boolean {
@@ -37,8 +55,16 @@ export function usesProxy(address: string): boolean {
   }
 }
 
+type Connect = (options: ConnectionOptions, signal: AbortSignal) => Promise<Duplex>;
+
 class CloudAgent extends Agent {
+  readonly #connect: Connect;
   readonly #attempts = new Set<AbortController>();
+
+  constructor(connect: Connect, options: AgentOptions) {
+    super(options);
+    this.#connect = connect;
+  }
 
   override createConnection(
     options: RequestOptions,
@@ -47,7 +73,7 @@ class CloudAgent extends Agent {
     const attempt = new AbortController();
     this.#attempts.add(attempt);
     // Node.js passes the options for `tls.connect`.
-    void connectEitherWay(options as ConnectionOptions, deadline(connectTimeoutMs, attempt.signal))
+    void this.#connect(options as ConnectionOptions, deadline(connectTimeoutMs, attempt.signal))
       .then((socket) => done(null, socket), done as (error: Error) => void)
       .finally(() => {
         // This closes the slower connection.
@@ -66,12 +92,14 @@ class CloudAgent extends Agent {
   }
 }
 
+function addressOf({ host, port }: ConnectionOptions): string {
+  return hostPort(host ?? '', port ?? 443);
+}
+
 async function connectEitherWay(options: ConnectionOptions, signal: AbortSignal): Promise<Duplex> {
-  const address = hostPort(options.host ?? '', options.port ?? 443);
+  const address = addressOf(options);
   if (!usesProxy(address)) return handshake(options, signal);
-  const proxied = openTunnel(address, signal).then((socket) =>
-    handshake({ ...options, socket }, signal),
-  );
+  const proxied = connectAsConfigured(options, signal);
   const timeout = pause(headStartMs, systemClock, signal).then(() => 'no answer');
   const problem = await Promise.race([proxied.then(() => null), timeout]).catch(textOf);
   if (problem === null || signal.aborted) return proxied;
@@ -87,6 +115,12 @@ async function connectEitherWay(options: ConnectionOptions, signal: AbortSignal)
   });
 }
 
+async function connectAsConfigured(to: ConnectionOptions, signal: AbortSignal): Promise<Duplex> {
+  const proxy = proxyFor(new URL(`https://${addressOf(to)}`), process.env);
+  const socket = proxy === null ? undefined : await openTunnel(addressOf(to), proxy, { signal });
+  return handshake({ ...to, socket }, signal);
+}
+
 async function handshake(options: ConnectionOptions, signal: AbortSignal): Promise<Duplex> {
   const socket = connect(options).setNoDelay();
   try {
@@ -98,11 +132,11 @@ async function handshake(options: ConnectionOptions, signal: AbortSignal): Promi
   }
 }
 
-/** Returns undefined if the address is exempt from the proxy. */
-async function openTunnel(address: string, signal: AbortSignal): Promise<Duplex | undefined> {
-  const proxy = proxyFor(new URL(`https://${address}`), process.env);
-  if (proxy === null) return undefined;
-  const { url, authorization } = proxy;
+async function openTunnel(
+  address: string,
+  { url, authorization }: HttpProxy,
+  { ca, signal }: Pick<AgentOptions, 'ca'> & { readonly signal: AbortSignal },
+): Promise<Duplex> {
   const request = (url.protocol === 'https:' ? requestHttps : requestHttp)(url, {
     method: 'CONNECT',
     path: address,
@@ -110,6 +144,7 @@ async function openTunnel(address: string, signal: AbortSignal): Promise<Duplex 
     // The proxy's certificate would otherwise be compared with the Host header.
     servername: isIP(hostOf(url)) === 0 ? url.hostname : '',
     agent: false,
+    ca,
   });
   const unsubscribe = subscribe(signal, () => request.destroy(signal.reason));
   const [{ statusCode }, socket] = await once(request.end(), 'connect').finally(unsubscribe);

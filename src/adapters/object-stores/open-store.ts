@@ -1,5 +1,6 @@
 import type { StoreSettings } from '../../base/config/store-settings.ts';
 import { parseStoreUrl } from '../../base/config/store-url.ts';
+import { loadProxyAgent } from '../../base/http/proxy-agent.ts';
 import { openFileStore } from './directory/store.ts';
 import { exemptIdentityServices } from './identity-services.ts';
 import type { OpenStore } from './object-store.ts';
@@ -11,7 +12,10 @@ import type { OpenStore } from './object-store.ts';
 export async function openStore(url: string, settings: StoreSettings): Promise<OpenStore> {
   const location = parseStoreUrl(url);
   if (location.kind === 'file') return openFileStore(location.path);
-  if (location.kind !== 's3') exemptIdentityServices(process.env);
+  if (location.kind !== 's3') {
+    exemptIdentityServices(process.env);
+    await loadProxyAgent();
+  }
   // The cloud libraries are large, so each is loaded on demand.
   if (location.kind === 'azblob') {
     const { openAzureStore } = await import('./azure-store.ts');

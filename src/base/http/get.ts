@@ -2,6 +2,7 @@ import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { RequestOptions } from 'node:https';
 import { loadTls } from './network-modules.ts';
 import { type HttpProxy, hostOf, proxyFor } from './proxy.ts';
+import { loadProxyAgent } from './proxy-agent.ts';
 import { sendRequest } from './request.ts';
 
 export interface GetOptions {
@@ -46,11 +47,11 @@ function failIfProxyRefuses(request: ClientRequest, fail: (error: Error) => void
 }
 
 async function tunnelTo(url: URL, proxy: HttpProxy, signal: AbortSignal): Promise<RequestOptions> {
-  const { TunnelAgent } = await import('./tunnel-agent.ts');
+  const ProxyAgent = await loadProxyAgent();
   const headers = proxy.authorization ? { 'Proxy-Authorization': proxy.authorization } : {};
   return {
     // Aborting the request alone would not close a connection that waits for the proxy's answer.
-    agent: new TunnelAgent(proxy.url, { headers, signal }),
+    agent: new ProxyAgent(proxy.url, { headers, signal }),
     // For an IP address, the agent would compare the certificate with the proxy's name.
     checkServerIdentity: (_, certificate) =>
       loadTls().checkServerIdentity(hostOf(url), certificate),

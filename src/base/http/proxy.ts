@@ -33,9 +33,15 @@ export function proxyFor(target: URL, env: NodeJS.ProcessEnv): HttpProxy | null 
 }
 
 function parseProxy(text: string): HttpProxy {
-  const { protocol, origin, username, password, pathname, search, hash } = new URL(text);
+  const url = new URL(text);
+  const { protocol, pathname, search, hash } = url;
   // An unescaped "/" in a password turns its first part into the port.
   if (!/^https?:$/.test(protocol) || `${pathname}${search}${hash}` !== '/') throw new Error();
+  return proxyAt(url);
+}
+
+/** Throws if the user or the password is not percent-encoded. */
+export function proxyAt({ origin, username, password }: URL): HttpProxy {
   const credentials = Buffer.from(decodeURIComponent(`${username}:${password}`)).toString('base64');
   return { url: new URL(origin), authorization: username === '' ? null : `Basic ${credentials}` };
 }

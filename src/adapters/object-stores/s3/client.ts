@@ -8,6 +8,7 @@ import type { S3Location } from '../../../base/config/store-url.ts';
 import { textOf } from '../../../base/errors/e2d-error.ts';
 import { unusableTlsFile } from '../../../base/errors/tls-file.ts';
 import { decodePem } from '../../../base/files/pem-file.ts';
+import { tunnelAgents } from '../cloud-agent.ts';
 import { readFile } from '../limited-files.ts';
 import { untilAborted } from '../retry.ts';
 import { isLargeBody, largeBodyTimeoutMs } from '../transfer.ts';
@@ -176,11 +177,7 @@ async function routedHandler(
 ): Promise<RequestHandler> {
   const trust = caCertFile === undefined ? {} : { ca: await readCaCertificates(caCertFile) };
   if (proxy === undefined) return proxyHandler(handlerFor, trust);
-  const { TunnelAgent } = await import('../../../base/http/tunnel-agent.ts');
-  const agent = new TunnelAgent(proxy, { keepAlive: true, ...trust });
-  // The constructor's options apply to the proxy connection. These apply to the service behind it.
-  Object.assign(agent.options, trust);
-  return handlerFor({ httpAgent: agent, httpsAgent: agent });
+  return handlerFor(tunnelAgents(proxy, { keepAlive: true, ...trust }));
 }
 
 async function readCaCertificates(path: string): Promise<string[]> {

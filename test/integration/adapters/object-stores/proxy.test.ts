@@ -10,9 +10,15 @@ import { openStore } from '../../../../src/adapters/object-stores/open-store.ts'
 import { systemClock } from '../../../../src/base/clock/clock.ts';
 import { startCloudServer } from '../../../support/cloud-server/cloud-server.ts';
 import { LoopbackBlock } from '../../../support/loopback.ts';
-import { proxiedHost, startProxy, startReleaseSite } from '../../../support/release-site.ts';
+import {
+  proxiedHost,
+  stallInHandshakes,
+  startProxy,
+  startReleaseSite,
+} from '../../../support/release-site.ts';
 import { defaultBounds, readText } from '../../../support/store-contract.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+import { runCommand, testedE2d } from '../../../support/test-node.ts';
 import { noSettings } from './s3-fixture.ts';
 
 afterEach(() => {
@@ -56,7 +62,7 @@ async function startNetwork(direct: 'open' | 'silent' | 'refused' = 'refused') {
   onTestFinished(() => objects.close());
   const readFromS3 = () => readText(objects, 'key');
   const warning = () => directRouteWarnings().find((text) => text.includes(`:${site.port} `));
-  return { proxy, endpoint, readFromS3, bucket, warning, port: site.port };
+  return { proxy, endpoint, readFromS3, bucket, warning, port: site.port, settings: s3 };
 }
 
 test.each(['open', 'silent'] as const)(
@@ -138,10 +144,43 @@ test.each([
   expect(proxy.tunnels).not.toEqual([]);
 });
 
-test.each([
-  ['azblob', 'AZURE_POD_IDENTITY_AUTHORITY_HOST'],
-  ['gs', 'GCE_METADATA_HOST'],
-])('%s gets the identity of its machine without the proxy', async (scheme, variable) => {
+test('--s3-proxy reuses its tunnel, is named if it refuses, and is left if it hangs', async () => {
+  const { proxy, settings } = await startNetwork('open');
+  const s3 = { ...settings, proxy: `http://ann:secret@${proxy.host}` };
+  const open = async () => (await openStore('s3://backups/etcd', { s3 })).objects;
+  const working = await open();
+  for (const _ of [1, 2, 3]) expect(await readText(working, 'key')).toBe('value');
+  working.close();
+  expect(proxy.tunnels).toHaveLength(1);
+
+  const objects = await open();
+  proxy.refusal = 'HTTP/1.1 407 Proxy Authentication Required\r\n\r\n';
+  await expect(readText(objects, 'key')).rejects.toThrow('the proxy answered with HTTP 407');
+  for (const refusal of ['', 'HTTP/1.1 200 OK\r\n\r\n']) {
+    Object.assign(proxy, { refusal, tunnels: [] });
+    const stop = new AbortController();
+    const reading = objects.read('key', stop);
+    await expect.poll(() => proxy.tunnels).not.toEqual([]);
+    stop.abort();
+    await expect(reading).rejects.toThrow();
+  }
+  objects.close();
+  await expect.poll(() => proxy.clients.every((one) => one.readableEnded || one.closed)).toBe(true);
+});
+
+test('--s3-proxy also carries plain HTTP', async () => {
+  const site = await startReleaseSite(temporaryDirectory('proxy'));
+  site.files.set('/backups/etcd/key?x-id=GetObject', 'value');
+  const proxy = await startProxy(Number(new URL(site.plainUrl).port));
+  const route = { endpoint: `http://${proxiedHost}`, proxy: `http://${proxy.host}` };
+  const s3 = { ...noSettings, ...route, accessKey: { id: 'id', secret: 'key' }, region: 'r' };
+  const { objects } = await openStore('s3://backups/etcd', { s3 });
+  onTestFinished(() => objects.close());
+  for (const _ of [1, 2]) expect(await readText(objects, 'key')).toBe('value');
+  expect(proxy.tunnels).toEqual([{ to: `${proxiedHost}:80`, authorization: undefined }]);
+});
+
+async function startIdentityService() {
   const expiry = { expires_in: 86_400, expires_on: Math.floor(Date.now() / 1_000) + 86_400 };
   const identity = await startCloudServer(() => ({
     status: 200,
@@ -149,6 +188,14 @@ test.each([
     body: JSON.stringify({ access_token: 'token', ...expiry }),
   }));
   onTestFinished(() => identity.close());
+  return identity;
+}
+
+test.each([
+  ['azblob', 'AZURE_POD_IDENTITY_AUTHORITY_HOST'],
+  ['gs', 'GCE_METADATA_HOST'],
+])('%s gets the identity of its machine without the proxy', async (scheme, variable) => {
+  const identity = await startIdentityService();
   const { proxy, endpoint } = await startNetwork();
   proxy.refusal = forbidden;
   vi.stubEnv(variable, identity.url);
@@ -160,4 +207,33 @@ test.each([
   await expect(objects.list('', defaultBounds())).rejects.toThrow();
   expect(identity.requests.join()).toContain('/token');
   expect(new Set(proxy.tunnels.map(({ to }) => to?.split(':')[0]))).toEqual(new Set([proxiedHost]));
+});
+
+test.each(['azblob', 'gs', 's3'])('a busy machine reaches %s through a proxy', async (scheme) => {
+  const directory = temporaryDirectory('proxy');
+  const site = await startReleaseSite(directory);
+  const [proxy, identity] = [await startProxy(site.port), await startIdentityService()];
+  const endpoint = `https://${proxiedHost}`;
+  const ofAzure = { AZURE_STORAGE_KEY: btoa('key'), E2D_AZURE_ACCOUNT: proxiedHost };
+  const ofGoogle = {
+    GCE_METADATA_HOST: identity.url,
+    METADATA_SERVER_DETECTION: 'assume-present',
+    STORAGE_EMULATOR_HOST: endpoint,
+  };
+  const ofS3 = {
+    AWS_ACCESS_KEY_ID: 'id',
+    AWS_SECRET_ACCESS_KEY: 'key',
+    AWS_REGION: 'r',
+    E2D_S3_ENDPOINT: endpoint,
+    E2D_S3_PROXY: `http://${proxy.host}`,
+  };
+  const list = ['snapshot', 'list', '--snapshot-backup-url', `${scheme}://backups`];
+  const { stderr } = await runCommand([...testedE2d, ...list, '--data-dir', directory], {
+    ...{ azblob: ofAzure, gs: ofGoogle, s3: ofS3 }[scheme],
+    ...stallInHandshakes(directory),
+    HTTPS_PROXY: `http://${proxy.host}`,
+    NO_PROXY: 'other.test',
+    NODE_EXTRA_CA_CERTS: site.caFile,
+  });
+  expect(site.requests[0]?.path, stderr).toContain('backups');
 });

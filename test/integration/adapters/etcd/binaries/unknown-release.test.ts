@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { installEtcd } from '../../../../../src/adapters/etcd/binaries/install.ts';
@@ -15,6 +15,7 @@ import {
   ownArch,
   proxiedHost,
   redirectTo,
+  stallInHandshakes,
   startProxy,
   startReleaseSite,
 } from '../../../../support/release-site.ts';
@@ -182,26 +183,16 @@ test("S23: a node uses its own mirror, and no cached etcd that differs from the 
   expect(joiner.warnings()).toEqual([expect.stringMatching(/3\.6\.99 .* uses 3\.6\.98/)]);
 });
 
-/** As on a busy machine, the server's first answer arrives before the request has its socket. */
-const stallInHandshake = `const tls = require('node:tls');
-const { connect } = tls;
-tls.connect = (...args) => {
-  const socket = connect(...args);
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200);
-  return socket;
-};`;
-
 describe('a proxy', () => {
   test('carries both downloads, and each password goes only to its owner (S20)', async () => {
     const { home, install, site, sums, sumsPath, archivePath } = await setUp();
     const proxy = await startProxy(site.port);
-    await writeFile(join(home, 'stall.cjs'), stallInHandshake);
     site.files.set(sumsPath, redirectTo(`${site.url}/moved`)).set('/moved', sums);
     const { code, stderr } = await install([], {
       E2D_ETCD_RELEASES_URL: `https://ada:mirror-secret@${proxiedHost}`,
       HTTPS_PROXY: `http://bob:proxy%40secret@${proxy.host}`,
       NO_PROXY: 'other.test',
-      NODE_OPTIONS: `--require ${join(home, 'stall.cjs')}`,
+      ...stallInHandshakes(home),
     });
     expect(code, stderr).toBe(0);
     expect(stderr).not.toContain('secret');
