@@ -140,12 +140,12 @@ async function compareWith(
     atStart === undefined &&
     (earlier.snapshots.some(isOpen) || (isNewer && !evidence.hasOtherDigest));
   const followsRestore = hasOtherKeys(evidence) && !isExplained;
-  // S38: a lost cluster that returns must still agree with its own backup.
-  const returned = open[lost.length];
-  const hasOwnWitness = before !== undefined && returned?.lineage === before.newest.record.lineage;
+  const returned = open.find((one, at) => at === lost.length && one.clusterId === record.clusterId);
+  const own = returned && (await readLineage(store, returned.lineage, signal));
   return {
     succession: { ...withLost(lost), ...(followsRestore && { followsRestore }) },
-    isOtherCluster: !hasOwnWitness && lost.at(-1)?.lineage !== open.at(-1)?.lineage,
+    isOtherCluster: lost.at(-1)?.lineage !== open.at(-1)?.lineage,
+    ...(own && { ownBackup: { end: own.end, history: own.records } }),
     data: lost.includes(ofLast.cluster) ? 'lost' : ofLast.keys?.stored === 0 ? 'empty' : 'kept',
   };
 }

@@ -165,6 +165,11 @@ export class Arbiter {
     return last?.url === url && last.hash === verified.hash ? last.evidence : null;
   }
 
+  /** Call this if the member that has objected may have other data now. */
+  forgetObjection(): void {
+    this.#last = null;
+  }
+
   /** Throws `DamagedMemberError` unless this member, which differs, must start a new history. */
   ask(objection: Objection): Promise<Evidence> {
     const asking = this.#asking.then(() => this.#ask(objection));

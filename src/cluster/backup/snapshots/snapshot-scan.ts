@@ -34,8 +34,14 @@ export interface FirstSnapshot {
 
 export interface SuccessionVerdict {
   readonly succession: Succession;
-  /** The snapshot was judged by another cluster's backup: a lost one, or its empty replacement. */
+  /** The cluster of the previous lineage has lost its data, or was replaced by the lost one. */
   readonly isOtherCluster: boolean;
+  /** S38: a lost cluster that returns must still agree with its own backup, which is this one. */
+  readonly ownBackup?: Witness;
+}
+
+interface Witness extends Pick<SnapshotCase, 'history'> {
+  readonly end: StoredEnd | null;
 }
 
 export interface ScanOptions {
@@ -103,7 +109,8 @@ export class SnapshotScan {
       signal,
     );
     // S40 comes before S38: another cluster differs from the backup without any damage.
-    const contradiction = verdict?.isOtherCluster ? undefined : judged.contradiction;
+    const byOwnBackup = verdict?.ownBackup && (await this.#judge(keys, record, verdict.ownBackup));
+    const contradiction = (verdict?.isOtherCluster ? byOwnBackup : judged)?.contradiction;
     if (this.#failure !== null) onScanFailed?.(this.#failure.problem);
     const first = Math.max(this.#revision, (keys?.revision ?? 0) - maxRecordedDigests);
     const range = keys?.range(first, keys.revision) ?? { first, digests: '' };
@@ -127,9 +134,17 @@ export class SnapshotScan {
     return this.#scan.discard();
   }
 
-  async #judge(keys: KeyDigests | null, position: LogPosition): Promise<SnapshotJudgement> {
-    const { storedEnd: end = null, judgedBy } = this.#options;
-    if (judgedBy === undefined) return {};
+  async #judge(
+    keys: KeyDigests | null,
+    position: LogPosition,
+    witness?: Witness,
+  ): Promise<SnapshotJudgement> {
+    const { storedEnd = null, judgedBy: usual } = this.#options;
+    if (usual === undefined) return {};
+    // The empty replacement has objected to the same backup, from the same address.
+    if (witness) usual.member?.arbiter.forgetObjection();
+    const { end, history } = witness ?? { end: storedEnd, history: usual.history };
+    const judgedBy = { ...usual, history };
     return keys === null
       ? judgeUnreadable(this.#failure?.problem, end, judgedBy)
       : judgeSnapshot({ keys, sizeBytes: this.#sizeBytes, position, end }, judgedBy);

@@ -1,11 +1,12 @@
 import { execFileSync } from 'node:child_process';
-import { cp, readFile, writeFile } from 'node:fs/promises';
+import { cp, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { BackupProcess } from '../../../support/backup-process.ts';
 import { callE2d, callE2dJson } from '../../../support/call-e2d.ts';
 import { TestCluster } from '../../../support/cluster.ts';
+import { damageValue } from '../../../support/damage-value.ts';
 import { EtcdGateway } from '../../../support/etcd-gateway.ts';
 import {
   type EtcdProcess,
@@ -200,6 +201,41 @@ test('S40: a revert and a restore at a new address need no operator, but a new i
   await turnsGreen(backup);
   expect(await snapshot('verify', '--max-age', '1h')).toMatchObject({ exit: 0 });
   expect((await get('latest')).out).toContain('2 keys');
+});
+
+test('S38: a lost disk that returns ends the loss, but is disputed if it is damaged', async () => {
+  const { etcd, get, start } = await setUp();
+  const member = etcd.member(0);
+  await write(member, 21, 'fragile');
+  const revision = await write(member, 20, 'original');
+  execFileSync(etcdToolPath('etcdctl'), [
+    '--endpoints',
+    member.clientUrl,
+    'compact',
+    `${revision}`,
+  ]);
+  const backup = start(member);
+  const disk = `${member.dataDir}.unmounted`;
+  const loseAndReturn = async (meanwhile: () => unknown) => {
+    const original = await backup.hasStored(revision);
+    await restart(member, () => rename(member.dataDir, disk));
+    const empty = await backup.hasStored(1, { notIn: original });
+    expect(await lossOf(backup)).toMatchObject({ lost: [{ keys: 21 }] });
+    await meanwhile();
+    await restart(member, () => member.wipe().then(() => rename(disk, member.dataDir)));
+    await backup.hasStored(revision, { notIn: empty });
+  };
+
+  await loseAndReturn(() => undefined);
+  await turnsGreen(backup);
+  expect((await get('latest')).out).toContain('21 keys');
+
+  await loseAndReturn(() => damageValue(disk, 'fragile', 'damaged'));
+  await backup.until('status shows a dispute', async () =>
+    (await check(backup)).out.includes('disputed'),
+  );
+  expect(await lossOf(backup)).toBeUndefined();
+  expect(await get('latest')).toMatchObject({ exit: 1, err: expect.stringContaining('S38') });
 });
 
 test('S40: a loss stays across a restart, but one that an earlier release saw does not count', async () => {
