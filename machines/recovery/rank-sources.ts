@@ -86,7 +86,7 @@ export interface RankedSources {
   readonly sources: readonly RankedSource[];
   /** Null if no source can be proposed, or if a survivor may have more data than is known. */
   readonly best: RankedSource | null;
-  /** The survivors that have data of this cluster, but whose revision is unknown. */
+  /** The survivors that have data of this cluster, but whose revision is unknown or not comparable. */
   readonly withUnknownRevision: readonly Survivor[];
   readonly lineage: string;
   /** The highest revision of the lineage that is known to exist. */
@@ -145,7 +145,8 @@ export function rankSources(facts: RecoveryFacts): RankedSources {
     return { source, revision: revisionOf(source), excludedBecause, lost };
   });
   const ranked = mostCompleteFirst(known.filter(({ excludedBecause }) => excludedBecause === null));
-  const withUnknownRevision = survivors.filter((one) => hasUnknownRevision(one, facts.clusterId));
+  const unread = survivors.filter((one) => hasUnknownRevision(one, facts.clusterId));
+  const withUnknownRevision = unread.length > 0 ? unread : rivalsOf(ranked[0], facts);
   return {
     sources: [...ranked, ...known.filter(({ excludedBecause }) => excludedBecause !== null)],
     best: withUnknownRevision.length === 0 ? (ranked[0] ?? null) : null,
@@ -153,6 +154,20 @@ export function rankSources(facts: RecoveryFacts): RankedSources {
     lineage: facts.lineage,
     highest: reached,
   };
+}
+
+/**
+ * The files of a stopped member also count writes that were never committed. A running member with
+ * a later term may have the acknowledged writes that replaced them, or may only lag. Its status does
+ * not tell which, so this returns both.
+ */
+function rivalsOf(best: Ranked | undefined, facts: RecoveryFacts): readonly Survivor[] {
+  if (best?.source.kind !== 'survivor' || !isAtRest(best) || isSalvaged(best.source)) return [];
+  const [term] = logOf(best.source);
+  const later = facts.survivors
+    .filter((one) => survivorDataProblem(one, facts.clusterId) === null)
+    .filter(({ status }) => status?.isAtRest === false && status.raftTerm > term);
+  return later.length === 0 ? [] : [best.source.survivor, ...later];
 }
 
 /** A learner may still be receiving the data, so it counts only if it is ahead of the others. */

@@ -147,6 +147,15 @@ function recommendedSource(
       remedies,
     );
   }
+  if (areRivals(withUnknownRevision)) {
+    throw new RefusalWithRemedies(
+      `${describeUnknownData(withUnknownRevision)}.`,
+      say`${runOn(say`only one of them`, 'recover', '--source', 'this-node')}. The writes that it lacks remain only in the data that the others move aside.`,
+      withUnknownRevision.map(({ name, isOwn }) =>
+        runCommand(['recover', '--source', 'this-node'], isOwn ? {} : { on: [name] }),
+      ),
+    );
+  }
   if (withUnknownRevision.length > 0) {
     throw new RefusalWithRemedies(
       `${describeUnknownData(withUnknownRevision)}, and may be newer than every known source.`,
@@ -234,7 +243,16 @@ export function sourceRemedies(
 /** Returns a clause such as `The latest revision on n1 is unknown`. */
 export function describeUnknownData(survivors: readonly Survivor[]): string {
   const names = joinWithAnd(survivors.map(({ name }) => name));
-  return `The latest revision on ${names} is unknown`;
+  if (!areRivals(survivors)) return `The latest revision on ${names} is unknown`;
+  return (
+    `Cannot tell which of ${names} has the latest writes: ${survivors[0]?.name} missed an ` +
+    'election, so its revision may count writes that were never acknowledged'
+  );
+}
+
+/** Their revisions are known, but cannot be compared. */
+function areRivals(survivors: readonly Survivor[]): boolean {
+  return survivors.some(({ status }) => typeof status?.revision === 'number');
 }
 
 interface RecoveryInputs {

@@ -157,6 +157,18 @@ describe('the best recovery source', () => {
     expect(namesOf(rank([learner, oldLeader, voter], []))).toEqual(['a', 'c', 'b']);
   });
 
+  test.each([true, false])(
+    'S15: is unknown if a running member knows a later term than a stopped one (learner: %s)',
+    (isLearner) => {
+      const running = survivor('a', { isLearner, raftTerm: 5, index: 1_010, revision: 910 });
+      const oldLeader = survivor('b', { isAtRest: true, index: 1_100, revision: 1_000 });
+      const ranked = rank([running, oldLeader], [snapshot('s')]);
+      expect(ranked).toMatchObject({ best: null, withUnknownRevision: [oldLeader, running] });
+      const sameTerm = survivor('a', { isLearner, revision: 910 });
+      expect(rank([sameTerm, oldLeader], []).best?.source).toMatchObject({ survivor: oldLeader });
+    },
+  );
+
   test('S15: is a learner only if it is ahead of the other sources', () => {
     const learner = survivor('a', { isLearner: true });
     const ranked = rank([learner, survivor('b', { revision: 899 })], [snapshot('s')]);
@@ -328,6 +340,18 @@ describe('the operator', () => {
     expect(chosenSource(inDoubt, 'this-node', unexpectedLookup)).toMatchObject({
       revision: 900,
     });
+  });
+
+  test('S15: chooses between a running member and a stopped one that missed an election', () => {
+    const stopped = survivor('b', { isAtRest: true, revision: 1_000 });
+    const rivals = rank([survivor('a', { raftTerm: 5 }), stopped], []);
+    const args = ['recover', '--source', 'this-node'];
+    expect(refusal(() => chosenSource(rivals, null, unexpectedLookup))).toMatchObject({
+      message: expect.stringMatching(/^Cannot tell which of b and a .*: b missed an election/),
+      remedy: expect.stringMatching(/^Run `e2d recover --source this-node` on only one of them\./),
+      remedies: [{ args, on: ['b'] }, { args }],
+    });
+    expect(chosenSource(rivals, 'this-node', unexpectedLookup)).toMatchObject({ revision: 900 });
   });
 
   test('S28: is offered the best point in the backup if no source is recommended', () => {
