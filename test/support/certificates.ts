@@ -32,6 +32,8 @@ export interface LeafOptions extends Lifetime {
   readonly isCa?: boolean;
   /** Uses an RSA key of this length. */
   readonly rsaBits?: number;
+  /** The curve of its ECDSA key. Default: P-256. */
+  readonly curve?: string;
 }
 
 export interface CaOptions extends Lifetime {
@@ -66,7 +68,7 @@ export class CertificateAuthority {
   /** Issues a server and client certificate for these addresses. */
   issue(name: string | null, addresses: readonly string[], options: LeafOptions = {}): KeyPair {
     const { usages = ['server', 'client'], dnsNames = [], organizations = [] } = options;
-    const key = newKey(options.rsaBits);
+    const key = newKey(options);
     const hosts = [...addresses, ...dnsNames];
     const ids = usages?.map((usage) => usageOids[`${usage}Auth`]) ?? [];
     const extensions = [
@@ -114,10 +116,10 @@ type Extensions = ReturnType<typeof caExtensions>;
 /**
  * Uses RSA only if a test asks for a length, because generating an RSA key takes up to a second.
  */
-function newKey(rsaBits?: number): KeyObject {
+function newKey({ rsaBits, curve = 'P-256' }: LeafOptions = {}): KeyObject {
   const pair =
     rsaBits === undefined
-      ? generateKeyPairSync('ec', { namedCurve: 'P-256' })
+      ? generateKeyPairSync('ec', { namedCurve: curve })
       : generateKeyPairSync('rsa', { modulusLength: rsaBits });
   return pair.privateKey;
 }

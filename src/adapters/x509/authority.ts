@@ -17,6 +17,7 @@ import { distinctHosts } from './host-names.ts';
 import {
   algorithmOf,
   generateKey,
+  generateKeyLike,
   type KeyAlgorithm,
   keyProblem,
   privateKeyPem,
@@ -167,11 +168,7 @@ export function openCa({ certificate, key }: KeyPair): Authority {
   const algorithm = algorithmOf(signer.key);
   const { commonName, notBefore, notAfter } = signer;
 
-  async function withNewKey(
-    keyAlgorithm: KeyAlgorithm,
-    content: (publicKey: KeyObject) => LeafContent,
-  ): Promise<IssuedPair> {
-    const leafKey = await generateKey(keyAlgorithm);
+  function withKey(leafKey: KeyObject, content: (publicKey: KeyObject) => LeafContent): IssuedPair {
     const signed = signLeaf(signer, content(createPublicKey(leafKey)));
     return { ...signed, key: privateKeyPem(leafKey) };
   }
@@ -184,7 +181,7 @@ export function openCa({ certificate, key }: KeyPair): Authority {
     notAfter,
     hasSigned: (other) => hasSigned(signer, other),
     issue: async (options) =>
-      withNewKey(options.algorithm ?? algorithm, (publicKey) =>
+      withKey(await generateKey(options.algorithm ?? algorithm), (publicKey) =>
         newContent(signer, { ...options, publicKey }),
       ),
     async renew(old, { key: existingKey, ...options }) {
@@ -196,7 +193,8 @@ export function openCa({ certificate, key }: KeyPair): Authority {
       }
       const content = (publicKey: KeyObject) =>
         renewedContent(signer, previous, { ...options, publicKey, isSameIssuer: true });
-      if (existingKey === undefined) return withNewKey(algorithmOf(keyIn(previous)), content);
+      if (existingKey === undefined)
+        return withKey(await generateKeyLike(keyIn(previous)), content);
       const publicKey = createPublicKey(readPrivateKey(existingKey, 'E2D_PKI_FILE'));
       requireUsableKey(publicKey);
       return { ...signLeaf(signer, content(publicKey)), key: existingKey };

@@ -5,21 +5,31 @@ import { textOf } from '../../base/errors/e2d-error.ts';
 import { standardKey } from '../../e2db/tls-options.ts';
 import { type PkiCode, pkiError } from './failure.ts';
 
-/**
- * The key types that e2d generates. It can also sign with and certify longer keys of both kinds.
- */
+/** The key types that an operator can choose. e2d also accepts and renews longer keys. */
 export const keyAlgorithms = ['ecdsa-p256', 'rsa-2048'] as const;
 export type KeyAlgorithm = (typeof keyAlgorithms)[number];
 
 const generate = promisify(generateKeyPair);
 const curves = ['prime256v1', 'secp384r1', 'secp521r1'];
 const minRsaBits = 2048;
+/** A longer key can take minutes to generate. */
+const maxRsaBits = 4096;
 
 export async function generateKey(algorithm: KeyAlgorithm): Promise<KeyObject> {
   const pair =
     algorithm === 'rsa-2048'
       ? await generate('rsa', { modulusLength: 2048 })
       : await generate('ec', { namedCurve: 'prime256v1' });
+  return pair.privateKey;
+}
+
+/** Generates a key to replace this one. It is as strong, up to 4096 bits for RSA. */
+export async function generateKeyLike(key: KeyObject): Promise<KeyObject> {
+  const { modulusLength, namedCurve } = key.asymmetricKeyDetails ?? {};
+  if (keyProblem(key) !== null) return generateKey(algorithmOf(key));
+  const pair = namedCurve
+    ? await generate('ec', { namedCurve })
+    : await generate('rsa', { modulusLength: Math.min(modulusLength ?? minRsaBits, maxRsaBits) });
   return pair.privateKey;
 }
 
@@ -67,7 +77,7 @@ export function keyProblem(key: KeyObject): string | null {
     : `an ECDSA key on the curve ${curve}, which TLS does not support`;
 }
 
-/** Returns the algorithm for a new key that replaces this one. */
+/** Returns the algorithm of the same family as this key. */
 export function algorithmOf(key: KeyObject): KeyAlgorithm {
   return key.asymmetricKeyType === 'rsa' ? 'rsa-2048' : 'ecdsa-p256';
 }

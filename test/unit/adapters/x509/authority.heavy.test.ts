@@ -225,6 +225,17 @@ describe('a CA is opened', () => {
 });
 
 describe('a renewed certificate', () => {
+  test.each([
+    [{ rsaBits: 3072 }, { modulusLength: 3072 }],
+    [{ rsaBits: 1024 }, { modulusLength: 2048 }],
+    [{ curve: 'P-384' }, { namedCurve: 'secp384r1' }],
+  ])('with %o gets a key that is no weaker', async (key, expected) => {
+    const issuer = new CertificateAuthority('other', lifetime);
+    const old = issuer.issue('node', ['10.0.0.5'], { ...lifetime, ...key });
+    const renewed = await openCa(issuer).renew(old.certificate, { now });
+    expect(createPrivateKey(renewed.key).asymmetricKeyDetails).toMatchObject(expected);
+  });
+
   test('keeps its names, usages and lifetime, and gets a new key', async () => {
     const old = await ca.issue({
       ...leaf,
