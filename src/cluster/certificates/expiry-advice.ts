@@ -55,7 +55,9 @@ export function expiringIntermediate(chain: readonly Certificate[]): Certificate
  */
 function caAdvice({ path, certificates: currentCas, caKeyFile }: ExpiringFile, now: Date): string {
   const caKey = caKeyFile ?? 'ca.key';
-  const command = e2dCommand('pki', 'renew', '--ca', '--ca-cert', path, '--ca-key', caKey);
+  const files = ['--ca-cert', path, '--ca-key', caKey];
+  const lifetime = currentCas.some(isShortLived) ? ['--lifetime', '5y'] : [];
+  const command = e2dCommand('pki', 'renew', '--ca', ...files, ...lifetime);
   const where = caKeyFile === null ? ", where ca.key is the CA's private key" : '';
   const renew = `renew the CA with "${command}"${where}`;
   if (currentCas.every((one) => hasExpired(one, now))) {
@@ -86,6 +88,12 @@ function caAdvice({ path, certificates: currentCas, caKeyFile }: ExpiringFile, n
     `${renew}, and copy it to all nodes and clients. Or create a new CA with "${init}", and ` +
     `rotate to it with "${rotate}"`;
   return say`${{ action: 'renew-ca', text }}`;
+}
+
+/** A renewal keeps the lifetime, so the warning would stay. openssl's default is only 30 days. */
+function isShortLived(ca: Certificate): boolean {
+  const nextDay = new Date(ca.notBefore.getTime() + 86_400_000);
+  return expiryOf([ca], nextDay)?.stage !== null;
 }
 
 /** Clients look up a CA by name, so names must be unique. */

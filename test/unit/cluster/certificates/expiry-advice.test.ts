@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { openCa } from '../../../../src/adapters/x509/authority.ts';
 import { chainsTo } from '../../../../src/adapters/x509/examine.ts';
+import { expiryOf } from '../../../../src/adapters/x509/expiry.ts';
 import { readCertificates } from '../../../../src/adapters/x509/read-certificates.ts';
 import { expiryAdvice } from '../../../../src/cluster/certificates/expiry-advice.ts';
 import {
@@ -63,6 +64,12 @@ test('after the CA has expired, the advice renews it with its key', async () => 
   expect(await text('ca.key')).toBe(present.key);
   expect(await text('ca.crt')).not.toBe(present.certificate);
   expect(chainsTo(await text('NODE/peer.crt'), await text('ca.crt'))).toBe(true);
+});
+
+test('the advice for a CA of 30 days ends the warning', async () => {
+  const { lines, run, text } = await adviceFor(29 * dayMs, ['--lifetime', '30d']);
+  await run(lines[0] ?? '');
+  expect(expiryOf(readCertificates(await text('ca.crt')), new Date())?.stage).toBeNull();
 });
 
 test('does not suggest a new CA if the file already has a longer-lived one', async () => {
