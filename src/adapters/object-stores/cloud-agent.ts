@@ -150,5 +150,6 @@ async function openTunnel(
   const [{ statusCode }, socket] = await once(request.end(), 'connect').finally(unsubscribe);
   if (statusCode === 200) return socket;
   socket.destroy();
-  throw new ProxyRefusedError(statusCode);
+  // The AWS SDK repeats a request whose error has this mark.
+  throw Object.assign(new ProxyRefusedError(statusCode), statusCode >= 500 && { $retryable: {} });
 }

@@ -43,7 +43,10 @@ function parseProxy(text: string): HttpProxy {
 /** Throws if the user or the password is not percent-encoded. */
 export function proxyAt({ origin, username, password }: URL): HttpProxy {
   const credentials = Buffer.from(decodeURIComponent(`${username}:${password}`)).toString('base64');
-  return { url: new URL(origin), authorization: username === '' ? null : `Basic ${credentials}` };
+  return {
+    url: new URL(origin),
+    authorization: username || password ? `Basic ${credentials}` : null,
+  };
 }
 
 /** Returns the host name of a URL, or its IP address without brackets. */

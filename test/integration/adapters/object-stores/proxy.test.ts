@@ -146,12 +146,21 @@ test.each([
 
 test('--s3-proxy reuses its tunnel, is named if it refuses, and is left if it hangs', async () => {
   const { proxy, settings } = await startNetwork('open');
-  const s3 = { ...settings, proxy: `http://ann:secret@${proxy.host}` };
+  const s3 = { ...settings, proxy: `http://:secret@${proxy.host}` };
   const open = async () => (await openStore('s3://backups/etcd', { s3 })).objects;
   const working = await open();
   for (const _ of [1, 2, 3]) expect(await readText(working, 'key')).toBe('value');
   working.close();
-  expect(proxy.tunnels).toHaveLength(1);
+  expect(proxy.tunnels).toEqual([
+    { to: expect.any(String), authorization: `Basic ${btoa(':secret')}` },
+  ]);
+
+  Object.assign(proxy, { refusal: 'HTTP/1.1 503 Service Unavailable\r\n\r\n', tunnels: [] });
+  const retrying = await open();
+  const retried = readText(retrying, 'key').finally(() => retrying.close());
+  await expect.poll(() => proxy.tunnels, { interval: 1 }).not.toEqual([]);
+  proxy.refusal = null;
+  expect(await retried).toBe('value');
 
   const objects = await open();
   proxy.refusal = 'HTTP/1.1 407 Proxy Authentication Required\r\n\r\n';
