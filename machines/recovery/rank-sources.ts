@@ -145,8 +145,9 @@ export function rankSources(facts: RecoveryFacts): RankedSources {
     return { source, revision: revisionOf(source), excludedBecause, lost };
   });
   const ranked = mostCompleteFirst(known.filter(({ excludedBecause }) => excludedBecause === null));
-  const unread = survivors.filter((one) => hasUnknownRevision(one, facts.clusterId));
-  const withUnknownRevision = unread.length > 0 ? unread : rivalsOf(ranked[0], facts);
+  const withUnknownRevision = survivors.filter((one) => hasUnknownRevision(one, facts.clusterId));
+  const inDoubt = withUnknownRevision.length === 0 && rankAfterMissedElection(ranked[0], facts);
+  if (inDoubt) return inDoubt;
   return {
     sources: [...ranked, ...known.filter(({ excludedBecause }) => excludedBecause !== null)],
     best: withUnknownRevision.length === 0 ? (ranked[0] ?? null) : null,
@@ -159,15 +160,23 @@ export function rankSources(facts: RecoveryFacts): RankedSources {
 /**
  * The files of a stopped member also count writes that were never committed. A running member with
  * a later term may have the acknowledged writes that replaced them, or may only lag. Its status does
- * not tell which, so this returns both.
+ * not tell which, so nothing is proposed, and the stopped member comes last. Null in any other case.
  */
-function rivalsOf(best: Ranked | undefined, facts: RecoveryFacts): readonly Survivor[] {
-  if (best?.source.kind !== 'survivor' || !isAtRest(best) || isSalvaged(best.source)) return [];
-  const [term] = logOf(best.source);
-  const later = facts.survivors
+function rankAfterMissedElection(
+  first: RankedSource | undefined,
+  facts: RecoveryFacts,
+): RankedSources | null {
+  if (first?.source.kind !== 'survivor' || !isAtRest(first) || isSalvaged(first.source))
+    return null;
+  const [stopped, [term]] = [first.source.survivor, logOf(first.source)];
+  const survivors = facts.survivors.filter((one) => one !== stopped);
+  const running = survivors
     .filter((one) => survivorDataProblem(one, facts.clusterId) === null)
     .filter(({ status }) => status?.isAtRest === false && status.raftTerm > term);
-  return later.length === 0 ? [] : [best.source.survivor, ...later];
+  if (running.length === 0) return null;
+  const others = rankSources({ ...facts, survivors });
+  const withUnknownRevision = [...new Set([stopped, ...others.withUnknownRevision, ...running])];
+  return { ...others, sources: [...others.sources, first], best: null, withUnknownRevision };
 }
 
 /** A learner may still be receiving the data, so it counts only if it is ahead of the others. */

@@ -132,11 +132,18 @@ function recommendedSource(
   commandFor: SourceChoice['commandFor'],
 ): RankedSource {
   const { best, withUnknownRevision } = ranked;
-  const remedies = sourceRemedies(ranked, {
-    point: stored.bestPoint?.name,
-    rivals: stored.bestPoint?.rivals,
-    commandFor,
-  });
+  const stale = whoMissedElection(withUnknownRevision);
+  const sources = ranked.sources.filter(
+    ({ source }) => source.kind === 'snapshot' || !stale.includes(source.survivor),
+  );
+  const remedies = sourceRemedies(
+    { ...ranked, sources },
+    {
+      point: stored.bestPoint?.name,
+      rivals: stored.bestPoint?.rivals,
+      commandFor,
+    },
+  );
   const ownData = `run "${commandFor('this-node')}" for this node's data, or pass --source ID for a snapshot.`;
   const platform = platformOf(process.env);
   const mostComplete = remedies[0] === undefined ? '' : ` ${remedyText(remedies[0], platform)}`;
@@ -147,13 +154,16 @@ function recommendedSource(
       remedies,
     );
   }
-  if (areRivals(withUnknownRevision)) {
+  if (stale[0] !== undefined) {
+    const { name } = stale[0];
+    const ofStale = runCommand(['recover', '--source', 'this-node'], {
+      when: 'Otherwise',
+      on: [name],
+    });
     throw new RefusalWithRemedies(
       `${describeUnknownData(withUnknownRevision)}.`,
-      say`${runOn(say`only one of them`, 'recover', '--source', 'this-node')}. The writes that it lacks remain only in the data that the others move aside.`,
-      withUnknownRevision.map(({ name, isOwn }) =>
-        runCommand(['recover', '--source', 'this-node'], isOwn ? {} : { on: [name] }),
-      ),
+      `If the cluster accepted writes after that election, do not use ${name}.${mostComplete} ${remedyText(ofStale, platform)}`,
+      [...remedies, ofStale],
     );
   }
   if (withUnknownRevision.length > 0) {
@@ -242,17 +252,16 @@ export function sourceRemedies(
 
 /** Returns a clause such as `The latest revision on n1 is unknown`. */
 export function describeUnknownData(survivors: readonly Survivor[]): string {
-  const names = joinWithAnd(survivors.map(({ name }) => name));
-  if (!areRivals(survivors)) return `The latest revision on ${names} is unknown`;
-  return (
-    `Cannot tell which of ${names} has the latest writes: ${survivors[0]?.name} missed an ` +
-    'election, so its revision may count writes that were never acknowledged'
-  );
+  const stale = whoMissedElection(survivors);
+  const names = joinWithAnd((stale.length > 0 ? stale : survivors).map(({ name }) => name));
+  return stale.length > 0
+    ? `The revision on ${names} may count writes that were never acknowledged, because ${names} missed an election`
+    : `The latest revision on ${names} is unknown`;
 }
 
-/** Their revisions are known, but cannot be compared. */
-function areRivals(survivors: readonly Survivor[]): boolean {
-  return survivors.some(({ status }) => typeof status?.revision === 'number');
+/** These have a revision in their files, but it cannot be compared with a running member's. */
+function whoMissedElection(withUnknownRevision: readonly Survivor[]): readonly Survivor[] {
+  return withUnknownRevision.filter(({ status }) => status?.isAtRest && status.revision !== null);
 }
 
 interface RecoveryInputs {

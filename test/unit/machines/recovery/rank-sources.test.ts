@@ -342,16 +342,22 @@ describe('the operator', () => {
     });
   });
 
-  test('S15: chooses between a running member and a stopped one that missed an election', () => {
+  test('S15: chooses between a member that missed an election and the best other source', () => {
     const stopped = survivor('b', { isAtRest: true, revision: 1_000 });
-    const rivals = rank([survivor('a', { raftTerm: 5 }), stopped], []);
-    const args = ['recover', '--source', 'this-node'];
-    expect(refusal(() => chosenSource(rivals, null, unexpectedLookup))).toMatchObject({
-      message: expect.stringMatching(/^Cannot tell which of b and a .*: b missed an election/),
-      remedy: expect.stringMatching(/^Run `e2d recover --source this-node` on only one of them\./),
-      remedies: [{ args, on: ['b'] }, { args }],
+    const later = survivor('c', { isAtRest: true, raftTerm: 5, revision: 950 });
+    const inDoubt = rank([survivor('a', { raftTerm: 5 }), stopped, later], []);
+    const { message, remedy } = refusal(() => chosenSource(inDoubt, null, unexpectedLookup));
+    expect(message).toMatch(/^The revision on b may count .* because b missed an election/);
+    expect(remedy).toMatch(/do not use b\. To use .* on c\. Otherwise, run .* on b\.$/);
+    const bestPoint = { name: 's@960', rivals: [] };
+    expect(
+      refusal(() => chosenSource(inDoubt, null, unexpectedLookup, { bestPoint })).remedy,
+    ).toMatch(/To use .*--source s@960.* Otherwise, run .* on b\.$/);
+    expect(namesOf(inDoubt)).toEqual(['c', 'a', 'b']);
+    expect(chosenSource(inDoubt, 'this-node', unexpectedLookup).lost).toEqual({
+      from: 901,
+      to: 950,
     });
-    expect(chosenSource(rivals, 'this-node', unexpectedLookup)).toMatchObject({ revision: 900 });
   });
 
   test('S28: is offered the best point in the backup if no source is recommended', () => {
