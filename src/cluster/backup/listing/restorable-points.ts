@@ -2,6 +2,7 @@ import { snapshotBlocker } from '../../../../machines/backup/candidates.ts';
 import { lineageOfNodes, withoutOtherClusters } from '../../../../machines/backup/graph/copies.ts';
 import { graphOf, hasLineage } from '../../../../machines/backup/graph/graph.ts';
 import { type History, historiesOfLineage } from '../../../../machines/backup/graph/histories.ts';
+import { openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
 import type { RestoringNodes } from '../../../../machines/backup/graph/owners.ts';
 import { hasSnapshot } from '../../../../machines/backup/graph/timeline.ts';
 import type { RestorePoint, RestoreRequest } from '../../../../machines/backup/planner/types.ts';
@@ -172,9 +173,12 @@ function relationTo(
   const past = lived.slice(Math.max(0, lived.findIndex(hasChosen)));
   const earlier = new Set(past.map(idOf));
   const open = openHistories(entries);
+  const disputed = own && openDispute(entries, own.lineage)?.before;
   return async (history) => {
     if (hasChosen(history)) return { sharedUpTo: revision ?? 0, isDiverged: false };
     if (earlier.has(idOf(history))) {
+      // S38: after skipped writes, the same revision number can stand for other writes.
+      if (disputed && hasSnapshot(history, disputed)) return { sharedUpTo: 0, isDiverged: true };
       const after = await continuedAfter(history, { line: past, open }, backup);
       return after === null ? null : { sharedUpTo: after, isDiverged: true };
     }
