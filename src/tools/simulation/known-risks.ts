@@ -28,6 +28,7 @@ export const knownRiskRows = {
   'voter-failed-during-removal': 'Another voter fails just after e2d has checked quorum',
   'removal-limit': 'The hourly removal limit is reached',
   'repeated-disk-loss': 'One machine loses its disk repeatedly',
+  'forgotten-removal': 'The database was full during a removal, and every e2d',
   'unseen-rollback': 'Writes are made and reverted while e2d is disconnected',
   'shared-store': 'Two clusters write to one backup store at the same time',
   'unnoticed-clone': 'A clone, such as a copy of a virtual machine',

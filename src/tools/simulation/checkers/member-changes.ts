@@ -16,6 +16,8 @@ interface Removal {
   readonly memberId: string;
   readonly peerUrl: string;
   readonly hadData: boolean;
+  /** The e2d processes that ran then, if a full database left only them to remember it. */
+  readonly witnesses: readonly SimulatedMachine['e2dProcess'][] | null;
 }
 
 /** Adding this many learners within a minute is always a violation. */
@@ -167,7 +169,9 @@ export class MembershipChecker implements Checker {
     const peerUrl = event.member.peerUrls.join();
     const hadData = this.#hasItsData(event);
     const removals = this.#removals.get(clusterId) ?? [];
-    this.#removals.set(clusterId, [...removals, { atMs, memberId, peerUrl, hadData }]);
+    const running = world.machines.flatMap(({ e2dProcess }) => e2dProcess ?? []);
+    const witnesses = event.isFull ? running : null;
+    this.#removals.set(clusterId, [...removals, { atMs, memberId, peerUrl, hadData, witnesses }]);
     // The count is kept in etcd, so it is lost when a client deletes it or all disks roll back.
     const resetAtMs = wereKeysDeleted(world, clusterId) ? (world.keysDeletedAtMs ?? 0) : 0;
     const recent = removals
@@ -175,7 +179,7 @@ export class MembershipChecker implements Checker {
       .filter((one) => one.memberId !== memberId);
     // A machine that loses its disk repeatedly counts once, and does not block its replacement.
     const counted = recent.filter((one) => hadData || one.peerUrl !== peerUrl);
-    const { size } = new Set(counted.map((one) => (one.hadData ? one.memberId : one.peerUrl)));
+    const size = countRemovals(counted);
     const overrides = world.machines.map(({ maxRemovalsPerHour }) => maxRemovalsPerHour ?? 0);
     const cap = Math.max(this.#config.maxRemovalsPerHour, ...overrides);
     if (size < cap) {
@@ -183,6 +187,10 @@ export class MembershipChecker implements Checker {
         world.accept('repeated-disk-loss');
       return;
     }
+    const isRemembered = (one: Removal) =>
+      one.witnesses === null || running.some((process) => one.witnesses?.includes(process));
+    if (countRemovals(counted.filter(isRemembered)) < cap)
+      return void world.accept('forgotten-removal');
     this.#reportViolation(
       'S14',
       event,
@@ -276,4 +284,8 @@ export class MembershipChecker implements Checker {
   ): void {
     this.violations.push({ rule, sentence: `member ${memberId}: ${reason}`, atMs });
   }
+}
+
+function countRemovals(removals: readonly Removal[]): number {
+  return new Set(removals.map((one) => (one.hadData ? one.memberId : one.peerUrl))).size;
 }

@@ -19,6 +19,8 @@ export interface ConfigChangeEvent {
   readonly healthyBefore: readonly MemberId[];
   /** How many entries the member lags behind, as the leader sees it. Null except for promotions. */
   readonly lagEntries: number | null;
+  /** True if the leader has the NOSPACE alarm. */
+  readonly isFull: boolean;
 }
 
 /** A write that was acknowledged to its caller. */

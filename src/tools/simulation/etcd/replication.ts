@@ -58,6 +58,7 @@ function emitConfigChange(
     learnersBefore: config.members.filter(({ learner }) => learner).map(({ id }) => id),
     healthyBefore: activeVoters(net, leader),
     lagEntries: change.kind === 'promote' ? index - 1 - match : null,
+    isFull: leader.machine.alarms.size > 0,
   });
 }
 
