@@ -2,7 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { noop } from 'cockatiel';
-import { Etcd3 } from 'etcd3';
+import type { Etcd3 } from 'etcd3';
+import { createClient } from '../../../src/e2db/create-client.ts';
 import type { ClientFiles } from '../client-access.ts';
 import { underLoad } from '../deadline-under-load.ts';
 import { waitUntil } from '../wait-until.ts';
@@ -144,7 +145,8 @@ export class CheckedWriter {
   #connect(): Etcd3 {
     const { tls, login } = this.#access;
     const endpoint = this.#endpoints[this.#connections++ % this.#endpoints.length];
-    return new Etcd3({
+    // A plain client sends an IP address as the TLS server name, which Node.js refuses.
+    return createClient({
       hosts: `${tls === undefined ? 'http' : 'https'}://${endpoint}`,
       // A put that timed out can be applied after its retry, and would change the key's revision.
       faultHandling: { global: noop, host: () => noop },
