@@ -222,10 +222,10 @@ function peerEvents(): (step: Step) => readonly LogEvent[] {
       if (liveness === 'failed' && previous.has(name) && !unreachablePeers.has(name)) {
         unreachablePeers.add(name);
         const members = context.observation?.members ?? [];
-        const isMember = members.some((one) => isListedAt(one, peerUrl));
+        const isVoter = votersOf(members).some((one) => isListedAt(one, peerUrl));
         const timeout = formatDuration(settings.policy.healthCheckTimeoutMs);
         const nextStep =
-          isMember && mayReplace(members, peers)
+          isVoter && mayReplace(members, peers)
             ? say`. ${{ action: 'expect-replacement', timeout }}`
             : '';
         const message = say`${name} at ${peerUrl} is unreachable: its ${{ action: 'node-parts' }} is down${nextStep}`;

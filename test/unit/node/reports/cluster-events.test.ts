@@ -81,6 +81,22 @@ test('says that a new node can replace a dead one only while the cluster has quo
   expect(messageWithDead('b', 'c')).toMatch(/^c at .* or the network is down$/);
 });
 
+test('does not promise the health check timeout for a dead learner, which has its own', () => {
+  const members = [member('a'), member('b'), member('c', { learner: true })];
+  const gossip = (liveness: 'alive' | 'failed') =>
+    ({
+      type: 'gossip.changed',
+      atMs: 0,
+      peers: [peer('b', serving), peer('c', { ...serving, liveness })],
+    }) as const;
+  const run = leading()
+    .send(observed(0, { members, statuses: { ma: status('a') } }))
+    .send(gossip('alive'));
+  const eventsOf = eventCollector();
+  eventsOf(run);
+  expect(eventsOf(run.send(gossip('failed')))[0]?.sentence).toMatch(/^c at .* is down$/);
+});
+
 test('logs permanent quorum loss once, as a separate error with the recovery command', () => {
   const members = ['a', 'b', 'c'].map((name) => member(name));
   const leaderless = status('a', { leaderId: null });
