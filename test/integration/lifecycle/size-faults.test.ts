@@ -84,7 +84,10 @@ describe('S25: the cluster grows from one member to five and back without losing
     await requestSize(5);
     await waitUntilHalfwayTo(5);
     const leader = await cluster.leader();
-    const lost = (await nodesInCluster()).find((node) => node !== leader) ?? leader;
+    // A learner would be removed only after --learner-timeout.
+    const urls = (await members()).flatMap(({ learner, peerUrls }) => (learner ? [] : peerUrls));
+    const lost =
+      cluster.nodes.find((node) => node !== leader && urls.includes(node.peerUrl)) ?? leader;
     await lost.killBoth();
     await lost.loseDisk();
     cluster.addNode({ size: 5, flags: ['--bootstrap-addrs', `${leader.host}:7980`] }).start();
