@@ -1,5 +1,6 @@
 import type { NodeEffects } from '../../../machines/effects.ts';
 import { refusePaused } from '../../../machines/membership/refuse-paused.ts';
+import { memberAt } from '../../../machines/quorum.ts';
 import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
 import { requireQuorumOf } from '../../adapters/etcd/client/require-quorum.ts';
 import { withClusterCheck } from '../../adapters/etcd/client/with-cluster-check.ts';
@@ -119,6 +120,11 @@ async function requestRestartLock(
   const callOptions = { signal, timeoutMs: stepTimeoutMs, ttlSeconds: lockSeconds };
   const tryLock = async (endpoint: EtcdEndpoint) => {
     await requireQuorumOf(clusterId, endpoint, callOptions);
+    // S22: a node that has never served knows no cluster ID, and gossip may show another cluster.
+    if (clusterId === null) {
+      const { members } = await endpoint.memberList(callOptions);
+      if (memberAt(members, config.urls.peerAdvertise) === undefined) return null;
+    }
     return attemptLock('restart', { endpoint, nodeName }, callOptions);
   };
   for (const url of urls) {
