@@ -1,6 +1,7 @@
 import { isOwnData } from '../../../../machines/backup/snapshot-id.ts';
 import type { ClusterId } from '../../../../machines/facts.ts';
 import { recordKey } from '../../../cluster/backup/listing/layout.ts';
+import type { DataDir } from '../etcd/disk.ts';
 import type { AcknowledgedWrite } from '../etcd/events.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { keyspaceOnDisk } from '../etcd/keyspace-stream.ts';
@@ -12,6 +13,7 @@ import type { World } from '../world.ts';
 import { lineageIn } from './backup-retention.ts';
 import { intactSnapshots } from './change-log.ts';
 import type { Checker, Violation } from './checker.ts';
+import { logReachesKeyspace } from './restored-state.ts';
 
 interface Origin {
   readonly keyspace: Keyspace;
@@ -33,6 +35,8 @@ export class AcknowledgedWrites implements Checker {
   readonly #backedUpWrites = new Map<string, ReadonlySet<string>>();
   /** The committed revision of each member's log that a recovery chose, by content hash. */
   readonly #committedRevisions = new Map<string, number>();
+  /** When each log was last seen on a disk. */
+  readonly #logs = new Map<DataDir, number>();
   #world: World | null = null;
 
   happened(event: WorldEvent): void {
@@ -55,7 +59,9 @@ export class AcknowledgedWrites implements Checker {
     const { machines, time } = world;
     for (const { disk } of machines) {
       const { data } = disk;
-      if (data === null || this.#origins.has(data.clusterId)) continue;
+      if (data === null) continue;
+      this.#logs.set(data, time.nowMs());
+      if (this.#origins.has(data.clusterId)) continue;
       const origin = restoredFrom(data);
       if (origin === null) continue;
       this.#origins.set(data.clusterId, { keyspace: origin.keyspace, atMs: time.nowMs() });
@@ -96,7 +102,8 @@ export class AcknowledgedWrites implements Checker {
     const kept = new Set(successor.writes);
     // A cluster that is lost just after a roll-back may have stored only the undone history.
     // That excuses the loss of later writes, except those that a snapshot already held.
-    const undoneAtMs = firstUndoneWriteIn(successor, world)?.atMs;
+    const undoneAtMs = (firstUndoneWriteIn(successor, world) ?? this.#undoneLogOf(successor, world))
+      ?.atMs;
     const backedUp = this.#backedUpWrites.get(successor.sha256);
     const before = writes.filter((write) =>
       write.atMs <= (undoneAtMs ?? write.atMs)
@@ -107,6 +114,21 @@ export class AcknowledgedWrites implements Checker {
     const confirmed = world.givenUp.has(lineageIn(successor) ?? '') ? 'confirmed-loss' : undefined;
     const risk = world.lostClusters.get(successor.clusterId) ?? confirmed;
     this.#reportViolation(world, missingWrites(writes.filter(isLater), kept), risk);
+  }
+
+  /**
+   * Returns a log with this keyspace, if a rollback undid every such log. No acknowledged write
+   * shows that if the histories differ only in when a lease expired.
+   */
+  #undoneLogOf(keyspace: Keyspace, world: World): { readonly atMs: number } | undefined {
+    const logs = [...this.#logs]
+      .filter(([data]) => data.clusterId === keyspace.clusterId)
+      .map(([data, atMs]) => ({ data, atMs }));
+    const hasKeyspace = ({ data }: { readonly data: DataDir }) =>
+      logReachesKeyspace(data, keyspace);
+    const undone = logs.find((log) => world.isForgotten(log) && hasKeyspace(log));
+    const isKept = undone && logs.some((log) => !world.isForgotten(log) && hasKeyspace(log));
+    return isKept ? undefined : undone;
   }
 
   #reportViolation(world: World, lost: readonly AcknowledgedWrite[], risk?: KnownRisk): void {

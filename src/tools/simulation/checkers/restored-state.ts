@@ -39,7 +39,10 @@ export class RestoredStateChecker implements Checker {
   }
 }
 
-function logReachesKeyspace({ log, commit }: DataDir, { revision, keys }: Keyspace): boolean {
+export function logReachesKeyspace(
+  { log, commit }: DataDir,
+  { revision, keys }: Keyspace,
+): boolean {
   const state = new StateMachine();
   for (const { command } of log.slice(0, commit)) {
     if (state.revision >= revision) break;
