@@ -5,6 +5,7 @@ import type { OwnData } from '../disk-facts.ts';
 import type { Identity, Peer, PeerLog } from '../facts.ts';
 import { lineageOfNode } from '../lifecycle/ancestry.ts';
 import { dataClaim } from '../lifecycle/lifecycle-facts.ts';
+import { desiredSizeOf } from '../membership/size.ts';
 import { joinWithAnd } from '../phrases.ts';
 import { quorumOf, runsWithQuorum } from '../quorum.ts';
 import {
@@ -66,7 +67,9 @@ export function adviseOnDamage(facts: DamageFacts): DamageAdvice | null {
   const intact = nodes.filter(
     (one) => one.data === 'readable' && !one.wasRemoved && !one.mayBeCopy,
   );
-  const size = facts.identity.requiredSize;
+  // A cluster that is growing already has more members than its required size.
+  const grownTo = Math.min(damaged.length + intact.length, desiredSizeOf(facts.identity));
+  const size = Math.max(facts.identity.requiredSize, grownTo);
   const shortOfQuorum = quorumOf(size) - intact.length - unknown.length;
   if (damaged.length === 0 || shortOfQuorum <= 0 || facts.peers.some(runsWithQuorum)) return null;
   const cause = causeOf(damaged, size);

@@ -63,6 +63,16 @@ describe('S28: advice on damaged data', () => {
       'ask, recover --source s1@105',
     ],
     ['a single-member cluster', { identity: alone }, 'ask, recover'],
+    [
+      'only the newest member of a growing cluster is intact',
+      { identity: { ...alone, wantedSize: 3 }, peers: [broken('b'), intact('c')] },
+      'ask, recover on c',
+    ],
+    [
+      'the other members of a growing cluster can form a quorum',
+      { identity: { ...alone, wantedSize: 3 }, peers: [intact('b'), intact('c')] },
+      'wait',
+    ],
     ['the backup store has not been read yet', { peers: all, store: 'unread' }, 'wait'],
     ['there is no backup', { peers: all, store: 'none' }, 'ask, repair-disk, reset on a b c'],
     [
