@@ -88,6 +88,8 @@ export interface RankedSources {
   readonly best: RankedSource | null;
   /** The survivors that have data of this cluster, but whose revision is unknown or not comparable. */
   readonly withUnknownRevision: readonly Survivor[];
+  /** Those of them whose files may count writes that were never committed. */
+  readonly missedElection: readonly Survivor[];
   readonly lineage: string;
   /** The highest revision of the lineage that is known to exist. */
   readonly highest: number;
@@ -145,13 +147,14 @@ export function rankSources(facts: RecoveryFacts): RankedSources {
     return { source, revision: revisionOf(source), excludedBecause, lost };
   });
   const ranked = mostCompleteFirst(known.filter(({ excludedBecause }) => excludedBecause === null));
-  const withUnknownRevision = survivors.filter((one) => hasUnknownRevision(one, facts.clusterId));
-  const inDoubt = withUnknownRevision.length === 0 && rankAfterMissedElection(ranked[0], facts);
+  const inDoubt = rankAfterMissedElection(ranked[0], facts);
   if (inDoubt) return inDoubt;
+  const withUnknownRevision = survivors.filter((one) => hasUnknownRevision(one, facts.clusterId));
   return {
     sources: [...ranked, ...known.filter(({ excludedBecause }) => excludedBecause !== null)],
     best: withUnknownRevision.length === 0 ? (ranked[0] ?? null) : null,
     withUnknownRevision,
+    missedElection: [],
     lineage: facts.lineage,
     highest: reached,
   };
@@ -175,8 +178,13 @@ function rankAfterMissedElection(
     .filter(({ status }) => status?.isAtRest === false && status.raftTerm > term);
   if (running.length === 0) return null;
   const others = rankSources({ ...facts, survivors });
-  const withUnknownRevision = [...new Set([stopped, ...others.withUnknownRevision, ...running])];
-  return { ...others, sources: [...others.sources, first], best: null, withUnknownRevision };
+  return {
+    ...others,
+    sources: [...others.sources, first],
+    best: null,
+    withUnknownRevision: [...new Set([stopped, ...others.withUnknownRevision, ...running])],
+    missedElection: [stopped, ...others.missedElection],
+  };
 }
 
 /** A learner may still be receiving the data, so it counts only if it is ahead of the others. */

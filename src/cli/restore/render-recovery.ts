@@ -74,9 +74,9 @@ function includesChangeLog({ source }: RankedSource): boolean {
   return source.kind === 'snapshot' && parseRestorePointName(source.snapshot.id).revision !== null;
 }
 
-function describeRecommendation({ best, withUnknownRevision }: RankedSources): string {
-  if (withUnknownRevision.length > 0)
-    return `Recommended: none. ${describeUnknownData(withUnknownRevision)}.`;
+function describeRecommendation(ranked: RankedSources): string {
+  const { best, withUnknownRevision } = ranked;
+  if (withUnknownRevision.length > 0) return `Recommended: none. ${describeUnknownData(ranked)}.`;
   return best === null
     ? 'Recommended: none. No usable source is left.'
     : `Recommended: ${sourceName(best.source)}. No other usable source is more complete.`;

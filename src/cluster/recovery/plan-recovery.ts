@@ -131,8 +131,8 @@ function recommendedSource(
   stored: StoredSources,
   commandFor: SourceChoice['commandFor'],
 ): RankedSource {
-  const { best, withUnknownRevision } = ranked;
-  const stale = whoMissedElection(withUnknownRevision);
+  const { best, missedElection: stale } = ranked;
+  const unread = unreadSurvivors(ranked);
   const sources = ranked.sources.filter(
     ({ source }) => source.kind === 'snapshot' || !stale.includes(source.survivor),
   );
@@ -154,25 +154,27 @@ function recommendedSource(
       remedies,
     );
   }
+  const wait = say`Wait until etcd responds there, or ${runThere(
+    unread.map(({ name }) => name),
+    'status',
+  )} to see why it does not.`;
   if (stale[0] !== undefined) {
     const { name } = stale[0];
     const ofStale = runCommand(['recover', '--source', 'this-node'], {
       when: 'Otherwise',
       on: [name],
     });
+    const choice = `the cluster accepted writes after that election, do not use ${name}.${mostComplete} ${remedyText(ofStale, platform)}`;
     throw new RefusalWithRemedies(
-      `${describeUnknownData(withUnknownRevision)}.`,
-      `If the cluster accepted writes after that election, do not use ${name}.${mostComplete} ${remedyText(ofStale, platform)}`,
+      `${describeUnknownData(ranked)}.`,
+      unread.length > 0 ? `${wait} If you continue anyway, and ${choice}` : `If ${choice}`,
       [...remedies, ofStale],
     );
   }
-  if (withUnknownRevision.length > 0) {
+  if (unread.length > 0) {
     throw new RefusalWithRemedies(
-      `${describeUnknownData(withUnknownRevision)}, and may be newer than every known source.`,
-      say`Wait until etcd responds there, or ${runThere(
-        withUnknownRevision.map(({ name }) => name),
-        'status',
-      )} to see why it does not. To continue anyway, ${ownData}${mostComplete}`,
+      `${describeUnknownData(ranked)}, and may be newer than every known source.`,
+      `${wait} To continue anyway, ${ownData}${mostComplete}`,
       [...remedies, runCommand(['recover', '--source', 'this-node'])],
     );
   }
@@ -250,18 +252,22 @@ export function sourceRemedies(
   });
 }
 
-/** Returns a clause such as `The latest revision on n1 is unknown`. */
-export function describeUnknownData(survivors: readonly Survivor[]): string {
-  const stale = whoMissedElection(survivors);
-  const names = joinWithAnd((stale.length > 0 ? stale : survivors).map(({ name }) => name));
-  return stale.length > 0
-    ? `The revision on ${names} may count writes that were never acknowledged, because ${names} missed an election`
-    : `The latest revision on ${names} is unknown`;
+/** Returns a text such as `The latest revision on n1 is unknown`, without the last period. */
+export function describeUnknownData(ranked: RankedSources): string {
+  const [stale, unread] = [ranked.missedElection, unreadSurvivors(ranked)].map((survivors) =>
+    joinWithAnd(survivors.map(({ name }) => name)),
+  );
+  return [
+    stale &&
+      `The revision on ${stale} may count writes that were never acknowledged, because ${stale} missed an election`,
+    unread && `The latest revision on ${unread} is unknown`,
+  ]
+    .filter(Boolean)
+    .join('. ');
 }
 
-/** These have a revision in their files, but it cannot be compared with a running member's. */
-function whoMissedElection(withUnknownRevision: readonly Survivor[]): readonly Survivor[] {
-  return withUnknownRevision.filter(({ status }) => status?.isAtRest && status.revision !== null);
+function unreadSurvivors({ withUnknownRevision }: RankedSources): readonly Survivor[] {
+  return withUnknownRevision.filter(({ status }) => (status?.revision ?? null) === null);
 }
 
 interface RecoveryInputs {

@@ -342,6 +342,17 @@ describe('the operator', () => {
     });
   });
 
+  test('S15: is warned of a missed election while another survivor is unreachable', () => {
+    const stopped = survivor('b', { isAtRest: true, revision: 1_000 });
+    const inDoubt = rank([survivor('a', { raftTerm: 5 }), stopped, unreachable('c')], []);
+    const { message, remedy } = refusal(() => chosenSource(inDoubt, null, unexpectedLookup));
+    expect(message).toMatch(/b missed an election\. The latest revision on c is unknown\.$/);
+    expect(remedy).toMatch(
+      /^Wait until etcd responds .* do not use b\. .*Otherwise, run .* on b\.$/,
+    );
+    expect(namesOf(inDoubt)).toEqual(['a', 'c', 'b']);
+  });
+
   test('S15: chooses between a member that missed an election and the best other source', () => {
     const stopped = survivor('b', { isAtRest: true, revision: 1_000 });
     const later = survivor('c', { isAtRest: true, raftTerm: 5, revision: 950 });
