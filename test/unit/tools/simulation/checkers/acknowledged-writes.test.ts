@@ -143,4 +143,34 @@ describe('after a restore', () => {
       knownRisks: ['majority-lost'],
     });
   });
+
+  test('a rollback of all machines excuses no write of the history that was restored', async () => {
+    const { run, world, checker } = await restoredWithWrites();
+    const copiedAtMs = world.time.nowMs();
+    const rollBacks = world.machines.map((machine) => machine.copy());
+    await run.pass(1);
+    checker.check(world);
+    const undoneLogs = world.machines.map(({ disk }) => disk.data);
+    const starts = world.machines.map((machine) => machine.powerOff());
+    for (const rollBack of rollBacks) rollBack();
+    world.recordRollback(copiedAtMs);
+    for (const start of starts) start();
+    await run.pass(30_000);
+    checker.check(world);
+    // The undone history has made the same writes.
+    for (const data of undoneLogs)
+      Object.assign(data ?? {}, structuredClone(machineAt(world, 0).disk.data));
+    await loseAllDisks(run);
+    await run.pass(40_000);
+    for (const { disk } of world.machines) {
+      const entry = disk.data?.log[0];
+      if (entry?.command.kind !== 'restored') throw new Error('nothing was restored');
+      const { keyspace } = entry.command;
+      const shortened = { ...keyspace, writes: keyspace.writes.slice(0, -1) };
+      disk.data?.log.splice(0, 1, { ...entry, command: { ...entry.command, keyspace: shortened } });
+    }
+    expect(violationsOf(checker, world)).toEqual([
+      expect.stringMatching(/^S1 1 acknowledged writes are lost/),
+    ]);
+  });
 });
