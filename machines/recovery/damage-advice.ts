@@ -67,9 +67,10 @@ export function adviseOnDamage(facts: DamageFacts): DamageAdvice | null {
   const intact = nodes.filter(
     (one) => one.data === 'readable' && !one.wasRemoved && !one.mayBeCopy,
   );
-  // A cluster that is growing already has more members than its required size.
-  const grownTo = Math.min(damaged.length + intact.length, desiredSizeOf(facts.identity));
-  const size = Math.max(facts.identity.requiredSize, grownTo);
+  // A growing cluster has at least the members that are here, and at most its full size.
+  const { requiredSize } = facts.identity;
+  const fullSize = Math.max(requiredSize, desiredSizeOf(facts.identity));
+  const size = Math.max(requiredSize, Math.min(damaged.length + intact.length, fullSize));
   const shortOfQuorum = quorumOf(size) - intact.length - unknown.length;
   if (damaged.length === 0 || shortOfQuorum <= 0 || facts.peers.some(runsWithQuorum)) return null;
   const cause = causeOf(damaged, size);
@@ -86,11 +87,14 @@ export function adviseOnDamage(facts: DamageFacts): DamageAdvice | null {
     'Start any member that is down. It may have more data.',
   );
   const remedies =
-    members.length >= size ? option.remedy() : [start, ...option.remedy('If none can be started')];
+    members.length >= fullSize
+      ? option.remedy()
+      : [start, ...option.remedy('If none can be started')];
   return {
     reason: `${cause}${option.reason}`,
     advice: adviceOf(remedies),
-    isPermanent: size - nodes.length < shortOfQuorum,
+    // At a size in between, one damaged node may be a learner, which quorum does not need.
+    isPermanent: [requiredSize, fullSize].includes(size) && fullSize - nodes.length < shortOfQuorum,
   };
 }
 

@@ -69,6 +69,19 @@ describe('S28: advice on damaged data', () => {
       'ask, recover on c',
     ],
     [
+      'a member of a growing cluster may be down',
+      { identity: { ...alone, wantedSize: 3 }, peers: [broken('b')] },
+      'wait, start-members, recover',
+    ],
+    [
+      'a damaged member of a growing cluster may be a learner',
+      {
+        identity: { ...alone, wantedSize: 3 },
+        peers: [intact('b'), peer('c', { data: 'none' })],
+      },
+      'wait, start-members, recover on b',
+    ],
+    [
       'the other members of a growing cluster can form a quorum',
       { identity: { ...alone, wantedSize: 3 }, peers: [intact('b'), intact('c')] },
       'wait',
