@@ -154,26 +154,24 @@ function recommendedSource(
       remedies,
     );
   }
-  const wait = say`Wait until etcd responds there, or ${runThere(
-    unread.map(({ name }) => name),
-    'status',
-  )} to see why it does not.`;
+  const unknown = `${describeUnknownData(ranked)}${unread.length > 0 ? ', and may be newer than every known source' : ''}.`;
+  const wait = say`Wait until etcd responds on ${joinWithAnd(unread)}, or ${runThere(unread, 'status')} to see why it does not.`;
   if (stale[0] !== undefined) {
-    const { name } = stale[0];
+    const names = joinWithAnd(stale.map(({ name }) => name));
     const ofStale = runCommand(['recover', '--source', 'this-node'], {
-      when: 'Otherwise',
-      on: [name],
+      when: 'If it accepted none',
+      on: [stale[0].name],
     });
-    const choice = `the cluster accepted writes after that election, do not use ${name}.${mostComplete} ${remedyText(ofStale, platform)}`;
+    const choice = `If the cluster accepted writes after that election, do not use ${names}.${mostComplete} ${remedyText(ofStale, platform)}`;
     throw new RefusalWithRemedies(
-      `${describeUnknownData(ranked)}.`,
-      unread.length > 0 ? `${wait} If you continue anyway, and ${choice}` : `If ${choice}`,
+      unknown,
+      unread.length > 0 ? `${wait} To continue anyway, choose a source. ${choice}` : choice,
       [...remedies, ofStale],
     );
   }
   if (unread.length > 0) {
     throw new RefusalWithRemedies(
-      `${describeUnknownData(ranked)}, and may be newer than every known source.`,
+      unknown,
       `${wait} To continue anyway, ${ownData}${mostComplete}`,
       [...remedies, runCommand(['recover', '--source', 'this-node'])],
     );
@@ -254,9 +252,8 @@ export function sourceRemedies(
 
 /** Returns a text such as `The latest revision on n1 is unknown`, without the last period. */
 export function describeUnknownData(ranked: RankedSources): string {
-  const [stale, unread] = [ranked.missedElection, unreadSurvivors(ranked)].map((survivors) =>
-    joinWithAnd(survivors.map(({ name }) => name)),
-  );
+  const stale = joinWithAnd(ranked.missedElection.map(({ name }) => name));
+  const unread = joinWithAnd(unreadSurvivors(ranked));
   return [
     stale &&
       `The revision on ${stale} may count writes that were never acknowledged, because ${stale} missed an election`,
@@ -266,8 +263,10 @@ export function describeUnknownData(ranked: RankedSources): string {
     .join('. ');
 }
 
-function unreadSurvivors({ withUnknownRevision }: RankedSources): readonly Survivor[] {
-  return withUnknownRevision.filter(({ status }) => (status?.revision ?? null) === null);
+function unreadSurvivors({ withUnknownRevision }: RankedSources): readonly string[] {
+  return withUnknownRevision
+    .filter(({ status }) => (status?.revision ?? null) === null)
+    .map(({ name }) => name);
 }
 
 interface RecoveryInputs {

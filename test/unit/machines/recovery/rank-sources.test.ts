@@ -335,7 +335,7 @@ describe('the operator', () => {
     const { message, remedy } = refusal(() => chosenSource(inDoubt, null, unexpectedLookup));
     expect(message).toMatch(/^The latest revision on b is unknown/);
     expect(remedy).toMatch(
-      /^Wait until etcd responds there.* "e2d recover --source this-node" .* or pass --source ID/,
+      /^Wait until etcd responds on b.* "e2d recover --source this-node" .* or pass --source ID/,
     );
     expect(chosenSource(inDoubt, 'this-node', unexpectedLookup)).toMatchObject({
       revision: 900,
@@ -346,9 +346,11 @@ describe('the operator', () => {
     const stopped = survivor('b', { isAtRest: true, revision: 1_000 });
     const inDoubt = rank([survivor('a', { raftTerm: 5 }), stopped, unreachable('c')], []);
     const { message, remedy } = refusal(() => chosenSource(inDoubt, null, unexpectedLookup));
-    expect(message).toMatch(/b missed an election\. The latest revision on c is unknown\.$/);
+    expect(message).toMatch(
+      /b missed an election\. The latest revision on c is unknown, and may be newer/,
+    );
     expect(remedy).toMatch(
-      /^Wait until etcd responds .* do not use b\. .*Otherwise, run .* on b\.$/,
+      /^Wait until etcd responds on c.* do not use b\. .*If it accepted none, run .* on b\.$/,
     );
     expect(namesOf(inDoubt)).toEqual(['a', 'c', 'b']);
   });
@@ -359,11 +361,11 @@ describe('the operator', () => {
     const inDoubt = rank([survivor('a', { raftTerm: 5 }), stopped, later], []);
     const { message, remedy } = refusal(() => chosenSource(inDoubt, null, unexpectedLookup));
     expect(message).toMatch(/^The revision on b may count .* because b missed an election/);
-    expect(remedy).toMatch(/do not use b\. To use .* on c\. Otherwise, run .* on b\.$/);
+    expect(remedy).toMatch(/do not use b\. To use .* on c\. If it accepted none, run .* on b\.$/);
     const bestPoint = { name: 's@960', rivals: [] };
     expect(
       refusal(() => chosenSource(inDoubt, null, unexpectedLookup, { bestPoint })).remedy,
-    ).toMatch(/To use .*--source s@960.* Otherwise, run .* on b\.$/);
+    ).toMatch(/To use .*--source s@960.* If it accepted none, run .* on b\.$/);
     expect(namesOf(inDoubt)).toEqual(['c', 'a', 'b']);
     expect(chosenSource(inDoubt, 'this-node', unexpectedLookup).lost).toEqual({
       from: 901,
