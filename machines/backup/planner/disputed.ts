@@ -1,4 +1,5 @@
-import { openDispute, snapshotsOfCluster } from '../graph/open-dispute.ts';
+import { type Dispute, openDispute, snapshotsOfCluster } from '../graph/open-dispute.ts';
+import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
 import { nameOfPoint, pointsOf, refusePoint } from './refusals.ts';
 import type { Outcome, Refusal, RestorePlan, RestorePoint, StoreContents } from './types.ts';
@@ -16,18 +17,25 @@ export function unlessDisputed(
   const end = dispute.before && planEnd(dispute.before);
   if (end?.kind === 'unread') return end;
   const earlier = end ? endsOf(end) : [];
+  // If etcd's side cannot be restored, `latest` may have fallen back to the earlier one.
+  const disputed = current.filter(({ entry }) => isDisputed(entry, dispute, entries));
   const why = [
     `the backup is disputed (S38). At ${dispute.since.takenAt}, etcd's data contradicted it, and either side may be damaged.`,
     ...earlier.map(
       (point) =>
         `${nameOfPoint(point)} has the earlier backup's data, up to revision ${point.revision}.`,
     ),
-    ...current.map(
+    ...disputed.map(
       (point) => `${nameOfPoint(point)} has etcd's data, up to revision ${point.revision}.`,
     ),
+    ...(disputed.length === 0 ? ["The backup of etcd's data cannot be restored."] : []),
   ].join(' ');
-  const points = dispute.hasMajority ? [...current, ...earlier] : [...earlier, ...current];
-  return refusePoint('forked', { point: 'the latest revision', why }, points);
+  const points = dispute.hasMajority ? [...disputed, ...earlier] : [...earlier, ...disputed];
+  return refusePoint(
+    'forked',
+    { point: 'the latest revision', why },
+    points.length > 0 ? points : current,
+  );
 }
 
 /** S38: a time, a revision or an ID can select the disputed history without the operator knowing. */
@@ -35,15 +43,19 @@ export function withDisputeWarning(outcome: Outcome, { entries }: StoreContents)
   if (outcome.kind !== 'plan' || !isE2dEntry(outcome.entry)) return outcome;
   const { entry } = outcome;
   const dispute = openDispute(entries, entry.record.lineage);
-  if (dispute === undefined) return outcome;
-  // The snapshots of a cluster are sorted newest first.
-  const snapshots = snapshotsOfCluster(entries, entry.record.lineage).map(({ id }) => id);
-  const earlier = snapshots.indexOf(dispute.snapshotId);
-  if (earlier !== -1 && snapshots.indexOf(entry.id) >= earlier) return outcome;
+  if (dispute === undefined || !isDisputed(entry, dispute, entries)) return outcome;
   const warning =
     `This point is in a disputed history, and may have damaged values (S38). ` +
     `${dispute.snapshotId}@latest has the earlier backup's data.`;
   return { ...outcome, warnings: [...outcome.warnings, warning] };
+}
+
+/** Tells whether a snapshot came after the one that the dispute contradicts. */
+function isDisputed(entry: E2dEntry, dispute: Dispute, entries: readonly SnapshotEntry[]): boolean {
+  // The snapshots of a cluster are sorted newest first.
+  const snapshots = snapshotsOfCluster(entries, entry.record.lineage).map(({ id }) => id);
+  const earlier = snapshots.indexOf(dispute.snapshotId);
+  return earlier === -1 || snapshots.indexOf(entry.id) < earlier;
 }
 
 function endsOf(outcome: RestorePlan | Refusal): readonly RestorePoint[] {
