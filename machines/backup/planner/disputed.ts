@@ -2,12 +2,20 @@ import { type Dispute, openDispute, snapshotsOfCluster } from '../graph/open-dis
 import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
 import { nameOfPoint, pointsOf, refusePoint } from './refusals.ts';
-import type { Outcome, Refusal, RestorePlan, RestorePoint, StoreContents } from './types.ts';
+import type {
+  Outcome,
+  Refusal,
+  Requester,
+  RestorePlan,
+  RestorePoint,
+  StoreContents,
+} from './types.ts';
+import { whyUnusable } from './view.ts';
 
 /** S38: `latest` asks an operator while nobody knows which of two histories is the damaged one. */
 export function unlessDisputed(
   latest: Outcome,
-  { entries }: StoreContents,
+  { entries, requester }: StoreContents & { readonly requester: Requester },
   planEnd: (from: E2dEntry) => Outcome,
 ): Outcome {
   if (latest.kind === 'unread') return latest;
@@ -19,16 +27,18 @@ export function unlessDisputed(
   const earlier = end ? endsOf(end) : [];
   // If etcd's side cannot be restored, `latest` may have fallen back to the earlier one.
   const disputed = current.filter(({ entry }) => isDisputed(entry, dispute, entries));
+  const describeSide = (data: string, points: readonly RestorePoint[], snapshot?: E2dEntry) => {
+    const blocker = points.length === 0 && snapshot && whyUnusable(snapshot, requester);
+    return blocker
+      ? [`${snapshot.id} has ${data}, but cannot be restored now. ${blocker}`]
+      : points.map(
+          (point) => `${nameOfPoint(point)} has ${data}, up to revision ${point.revision}.`,
+        );
+  };
   const why = [
     `the backup is disputed (S38). At ${dispute.since.takenAt}, etcd's data contradicted it, and either side may be damaged.`,
-    ...earlier.map(
-      (point) =>
-        `${nameOfPoint(point)} has the earlier backup's data, up to revision ${point.revision}.`,
-    ),
-    ...disputed.map(
-      (point) => `${nameOfPoint(point)} has etcd's data, up to revision ${point.revision}.`,
-    ),
-    ...(disputed.length === 0 ? ["The backup of etcd's data cannot be restored."] : []),
+    ...describeSide("the earlier backup's data", earlier, dispute.before),
+    ...describeSide("etcd's data", disputed, dispute.since),
   ].join(' ');
   const points = dispute.hasMajority ? [...disputed, ...earlier] : [...earlier, ...disputed];
   return refusePoint(

@@ -25,7 +25,9 @@ export function planLatest(all: StoreContents, requester: Requester): Outcome {
   // An operator has already chosen, and the restored cluster has no snapshot of its own yet.
   const { lastSeen } = requester;
   if (lastSeen?.isChosen && !hasLineage(all.entries, lastSeen.lineage)) return latest;
-  return unlessDisputed(latest, all, (from) => planEndOfHistory(from, all, requester));
+  return unlessDisputed(latest, { ...all, requester }, (from) =>
+    planEndOfHistory(from, all, requester),
+  );
 }
 
 /** Plans the newest stored revision of a snapshot's history, even if a restore discarded it. */
