@@ -156,17 +156,22 @@ function recommendedSource(
   }
   const unknown = `${describeUnknownData(ranked)}${unread.length > 0 ? ', and may be newer than every known source' : ''}.`;
   const wait = say`Wait until etcd responds on ${joinWithAnd(unread)}, or ${runThere(unread, 'status')} to see why it does not.`;
-  if (stale[0] !== undefined) {
-    const names = joinWithAnd(stale.map(({ name }) => name));
-    const ofStale = runCommand(['recover', '--source', 'this-node'], {
-      when: 'If it accepted none',
-      on: [stale[0].name],
-    });
-    const choice = `If the cluster accepted writes after that election, do not use ${names}.${mostComplete} ${remedyText(ofStale, platform)}`;
+  if (stale.length > 0) {
+    const warnings = stale.map(
+      ({ name }) =>
+        `If the cluster accepted writes after ${name} missed an election, do not use ${name}.`,
+    );
+    const ofStale = stale.map(({ name }) =>
+      runCommand(['recover', '--source', 'this-node'], {
+        when: `If the cluster accepted no writes after ${name} missed an election`,
+        on: [name],
+      }),
+    );
+    const choice = `${warnings.join(' ')}${mostComplete} ${ofStale.map((one) => remedyText(one, platform)).join(' ')}`;
     throw new RefusalWithRemedies(
       unknown,
       unread.length > 0 ? `${wait} To continue anyway, choose a source. ${choice}` : choice,
-      [...remedies, ofStale],
+      [...remedies, ...ofStale],
     );
   }
   if (unread.length > 0) {

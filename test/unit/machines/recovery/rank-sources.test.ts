@@ -350,9 +350,18 @@ describe('the operator', () => {
       /b missed an election\. The latest revision on c is unknown, and may be newer/,
     );
     expect(remedy).toMatch(
-      /^Wait until etcd responds on c.* do not use b\. .*If it accepted none, run .* on b\.$/,
+      /^Wait until etcd responds on c.* do not use b\. .*no writes after b missed an election, run .* on b\.$/,
     );
     expect(namesOf(inDoubt)).toEqual(['a', 'c', 'b']);
+  });
+
+  test('S15: gets a command for each member that missed an election', () => {
+    const first = survivor('b', { isAtRest: true, revision: 1_000 });
+    const second = survivor('c', { isAtRest: true, raftTerm: 5, revision: 950 });
+    const inDoubt = rank([survivor('a', { raftTerm: 6 }), first, second], []);
+    expect(refusal(() => chosenSource(inDoubt, null, unexpectedLookup)).remedy).toMatch(
+      /no writes after b missed .* on b\. .* no writes after c missed .* on c\.$/,
+    );
   });
 
   test('S15: chooses between a member that missed an election and the best other source', () => {
@@ -361,11 +370,13 @@ describe('the operator', () => {
     const inDoubt = rank([survivor('a', { raftTerm: 5 }), stopped, later], []);
     const { message, remedy } = refusal(() => chosenSource(inDoubt, null, unexpectedLookup));
     expect(message).toMatch(/^The revision on b may count .* because b missed an election/);
-    expect(remedy).toMatch(/do not use b\. To use .* on c\. If it accepted none, run .* on b\.$/);
+    expect(remedy).toMatch(
+      /do not use b\. To use .* on c\. .* no writes after b missed an election, run .* on b\.$/,
+    );
     const bestPoint = { name: 's@960', rivals: [] };
     expect(
       refusal(() => chosenSource(inDoubt, null, unexpectedLookup, { bestPoint })).remedy,
-    ).toMatch(/To use .*--source s@960.* If it accepted none, run .* on b\.$/);
+    ).toMatch(/To use .*--source s@960.* no writes after b missed an election, run .* on b\.$/);
     expect(namesOf(inDoubt)).toEqual(['c', 'a', 'b']);
     expect(chosenSource(inDoubt, 'this-node', unexpectedLookup).lost).toEqual({
       from: 901,
