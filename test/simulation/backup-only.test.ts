@@ -328,6 +328,7 @@ test.each([
   ['S40: a wiped cluster of nine keys is lost, although it has passed its revision', 45_000_130],
   ['S33: a clone is not noticed next to an original that soon goes idle', 31_948_569],
   ['S38: a cluster that counted as lost returns with a damaged value', 32_186_679],
+  ['S38: a snapshot that a revert undid exposes no later damage', 32_208_448],
 ])('%s', async (_, seed) => {
   const { violations } = await runBackupScenario(drawBackupScenario(seed));
   expect(violations).toEqual([]);

@@ -63,6 +63,10 @@ export function comparableRevisions(
   const revisions = intactSnapshots(store)
     .filter(({ keyspace }) => keyspace.clusterId === member.clusterId && !damage.isIn(keyspace))
     .filter(({ id }) => store.isListed(recordKey(id)))
+    // A later snapshot with a lower revision shows that a revert has undone this one.
+    .filter(({ keyspace }, at, all) =>
+      all.slice(0, at).every((later) => later.keyspace.revision >= keyspace.revision),
+    )
     .flatMap((snapshot) => {
       const isBroken = [...store.damagedSegments].some((key) => key.includes(snapshot.id));
       const changes = (isBroken ? [] : segmentsAfterSnapshot(snapshot, store))
