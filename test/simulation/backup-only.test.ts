@@ -329,6 +329,7 @@ test.each([
   ['S33: a clone is not noticed next to an original that soon goes idle', 31_948_569],
   ['S38: a cluster that counted as lost returns with a damaged value', 32_186_679],
   ['S38: a snapshot that a revert undid exposes no later damage', 32_208_448],
+  ['S38: a clone does not end the dispute of its original', 32_208_362],
 ])('%s', async (_, seed) => {
   const { violations } = await runBackupScenario(drawBackupScenario(seed));
   expect(violations).toEqual([]);

@@ -44,6 +44,16 @@ export function openDispute(
   return { ...contradiction, since, before };
 }
 
+/** Tells whether a lineage began before that of a dispute, as that of a clone's writer can. */
+export function precedesDispute(
+  entries: readonly SnapshotEntry[],
+  lineage: string,
+  { since }: Dispute,
+): boolean {
+  const lineages = snapshotsOfCluster(entries, lineage).map(({ record }) => record.lineage);
+  return lineages.indexOf(lineage) > lineages.indexOf(since.record.lineage);
+}
+
 /** A lineage, or the latest one of a cluster. */
 export type LineageOrCluster = string | { readonly clusterId: ClusterId };
 
