@@ -96,6 +96,12 @@ export function hasOtherKeys({ last, hasOtherDigest, mayBeDamaged }: LossEvidenc
   return difference === 'one value' ? !mayBeDamaged : difference === 'more' || hasOtherDigest;
 }
 
+/** S38: tells whether nothing but one value differs, which a revert and damage explain equally. */
+export function differsInOneValue(evidence: LossEvidence): boolean {
+  const { last, hasOtherPosition, hasOtherDigest } = evidence;
+  return last.keys?.difference === 'one value' && !hasOtherPosition && !hasOtherDigest;
+}
+
 /** A bump does not say which cluster was restored. It may be the empty one, with new writes. */
 function hasEarlierKeys({ last, keyCounts }: LossEvidence, restoredRevision: number): boolean {
   if (last.keys !== null) return last.keys.firstUnknown <= restoredRevision;

@@ -15,6 +15,7 @@ import {
 } from '../../../../machines/backup/snapshot-order.ts';
 import type { LostCluster, Succession } from '../../../../machines/backup/snapshot-record.ts';
 import {
+  differsInOneValue,
   type EarlierBackup,
   hasOtherKeys,
   lostClusters,
@@ -145,6 +146,7 @@ async function compareWith(
   return {
     succession: { ...withLost(lost), ...(followsRestore && { followsRestore }) },
     isOtherCluster: lost.at(-1)?.lineage !== open.at(-1)?.lineage,
+    ...(followsRestore && differsInOneValue(evidence) && { otherValueIn: newest.id }),
     ...(own && { ownBackup: { end: own.end, history: own.records } }),
     data: lost.includes(ofLast.cluster) ? 'lost' : ofLast.keys?.stored === 0 ? 'empty' : 'kept',
   };

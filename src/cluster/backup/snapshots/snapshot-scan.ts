@@ -38,6 +38,8 @@ export interface SuccessionVerdict {
   readonly isOtherCluster: boolean;
   /** S38: a lost cluster that returns must still agree with its own backup, which is this one. */
   readonly ownBackup?: Witness;
+  /** S38: the snapshot whose history differs only in one value, which no digest could show. */
+  readonly otherValueIn?: string;
 }
 
 interface Witness extends Pick<SnapshotCase, 'history'> {
@@ -110,7 +112,10 @@ export class SnapshotScan {
     );
     // S40 comes before S38: another cluster differs from the backup without any damage.
     const byOwnBackup = verdict?.ownBackup && (await this.#judge(keys, record, verdict.ownBackup));
-    const contradiction = (verdict?.isOtherCluster ? byOwnBackup : judged)?.contradiction;
+    const ofValue = judged.isUnconfirmed ? disputeOverValue(verdict, record) : undefined;
+    const contradiction = verdict?.isOtherCluster
+      ? byOwnBackup?.contradiction
+      : (judged.contradiction ?? ofValue);
     if (this.#failure !== null) onScanFailed?.(this.#failure.problem);
     const first = Math.max(this.#revision, (keys?.revision ?? 0) - maxRecordedDigests);
     const range = keys?.range(first, keys.revision) ?? { first, digests: '' };
@@ -125,7 +130,7 @@ export class SnapshotScan {
       isOtherHistory,
       contradiction,
       isUnconfirmed: judged.isUnconfirmed === true && votersOf(record.members).length > 1,
-      succession: verdict && judged.hasRival ? withoutRestore : verdict?.succession,
+      succession: verdict && (judged.hasRival || ofValue) ? withoutRestore : verdict?.succession,
       keyCount: keys?.keyCount ?? null,
     };
   }
@@ -160,4 +165,15 @@ export class SnapshotScan {
       return null;
     }
   }
+}
+
+/** S38: one other value shows no revert, unless a second member has it too. */
+function disputeOverValue(
+  verdict: SuccessionVerdict | undefined,
+  { members }: SnapshotRecord,
+): Contradiction | undefined {
+  const snapshotId = verdict?.otherValueIn;
+  if (snapshotId === undefined || verdict?.isOtherCluster) return undefined;
+  const others = votersOf(members).length > 1 && ({ awaitsAnswers: true } as const);
+  return { snapshotId, hasMajority: false, isRevert: false, isDisputed: true, ...others };
 }
