@@ -331,6 +331,7 @@ test.each([
   ['S38: a snapshot that a revert undid exposes no later damage', 32_208_448],
   ['S38: a clone does not end the dispute of its original', 32_208_362],
   ['S38: one other value after a gap is no revert', 32_209_811],
+  ['S38: the members of a restored cluster disagree at its first snapshot', 32_210_081],
 ])('%s', async (_, seed) => {
   const { violations } = await runBackupScenario(drawBackupScenario(seed));
   expect(violations).toEqual([]);

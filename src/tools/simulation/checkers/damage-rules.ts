@@ -2,6 +2,7 @@ import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record
 import type { MemberId } from '../../../../machines/facts.ts';
 import { recordKey } from '../../../cluster/backup/listing/layout.ts';
 import { type DamageLedger, differs } from '../damage-ledger.ts';
+import type { Keyspace } from '../etcd/keyspace.ts';
 import type { RaftMember } from '../etcd/member.ts';
 import type { KnownRisk } from '../known-risks.ts';
 import type { SimulatedStore, StoreChange } from '../store/simulated-store.ts';
@@ -118,7 +119,7 @@ export class DamageRules {
     const [first, second] = damagedSnapshots(store, damage);
     damage.wasStored ||= first !== undefined;
     if (first !== undefined && second === undefined && recordKey(first.id) === change.key)
-      this.#risk ??= this.#riskOfSnapshot(first.keyspace.revision);
+      this.#risk ??= this.#riskOfSnapshot(first.keyspace);
   }
 
   /** Reports damage that is restored without an operator, unless a known risk explains it. */
@@ -194,7 +195,7 @@ export class DamageRules {
     return this.#wasAlone && [...this.#damaged.values()].some(isLikeRevert);
   }
 
-  #riskOfSnapshot(revision: number): KnownRisk | null {
+  #riskOfSnapshot({ revision, clusterId }: Keyspace): KnownRisk | null {
     const { store, damage } = this.#scene;
     const hidden = [...this.#damaged.values()].filter((one) => !contradicts(store, one, damage));
     if (hidden.length === 0) return this.#looksReverted() ? 'damage-like-rollback' : null;
@@ -206,8 +207,8 @@ export class DamageRules {
     // A dispute needs two histories, and without a majority either member may supply the first.
     const voters = this.#scene.reachableVoters();
     const lacksMajority = voters.filter((one) => !differs(one)).length < 2;
-    const isFirst =
-      intactSnapshots(store).length === 1 && voters.some((one) => hasVerdict(store, one));
+    const ofCluster = intactSnapshots(store).filter((one) => one.keyspace.clusterId === clusterId);
+    const isFirst = ofCluster.length === 1 && voters.some((one) => hasVerdict(store, one));
     const isUndecided = !hasSecond || (isFirst && lacksMajority);
     return this.#wasAlone || isUndecided || damage.hasTwins ? 'uncontradicted-damage' : null;
   }
