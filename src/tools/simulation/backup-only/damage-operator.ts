@@ -35,9 +35,8 @@ export class DamageOperator {
     const { entries } = (await openBackup(this.#world)).listing;
     const dispute = openDispute(entries, machine.running?.lineage ?? '');
     if (dispute === undefined) return;
-    const isRevert =
-      lacksVoter && dispute.isRevert && dispute.hasMajority && !runningMembers.some(differs);
-    if (isRevert || hiddenReverts.has(dispute.since.id)) {
+    const isRevert = lacksVoter && dispute.isRevert && dispute.hasMajority;
+    if ((isRevert || hiddenReverts.has(dispute.since.id)) && !runningMembers.some(differs)) {
       knownRisks.add('rollback-like-damage');
       return this.#accept(dispute);
     }
