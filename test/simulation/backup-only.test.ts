@@ -333,6 +333,7 @@ test.each([
   ['S38: one other value after a gap is no revert', 32_209_811],
   ['S38: the members of a restored cluster disagree at its first snapshot', 32_210_081],
   ['S38: the operator accepts a damaged member after a revert', 32_210_108],
+  ['S38: only a second writer has the true value of a damaged key', 32_210_366],
 ])('%s', async (_, seed) => {
   const { violations } = await runBackupScenario(drawBackupScenario(seed));
   expect(violations).toEqual([]);
