@@ -43,6 +43,12 @@ const del = async (key: string) => Number((await etcd.delete().key(key).exec()).
 const valuesOf = (prefix: string) => etcd.getAll().prefix(prefix).strings();
 const range = (from: number, to: number) => Array.from({ length: to - from }, (_, at) => from + at);
 
+/** Actions are grouped by when the backup saw them, so the pause begins once it has caught up. */
+async function endBurst() {
+  await backup.hasStored(Number((await etcd.get('/').exec()).header.revision));
+  await sleep(betweenBurstsMs);
+}
+
 async function newestAction(prefix: string, revision: number) {
   await backup.hasStored(revision);
   const [action] = await listedActions('--prefix', prefix, ...local());
@@ -67,9 +73,11 @@ test('S39: undoes a burst among ordinary writes, and keeps the later updates', a
   for (const start of [0, 100, 200, 300])
     await write(range(start, start + 100).map((at) => [keyOf(at), 'good']));
   const expected = await valuesOf('/shop/items/');
-  await Promise.all([ordinary(), sleep(betweenBurstsMs)]);
+  await ordinary();
+  await endBurst();
   await Promise.all(range(0, 40).map((at) => (at < 26 ? put(keyOf(at), 'bad') : del(keyOf(at)))));
-  await Promise.all([ordinary(), sleep(betweenBurstsMs)]);
+  await ordinary();
+  await endBurst();
   const later = [...range(0, 5), 30, ...range(100, 111)].map(keyOf);
   const { header } = await write(later.map((key) => [key, 'later']));
   for (const key of later) expected[key] = 'later';
@@ -78,6 +86,7 @@ test('S39: undoes a burst among ordinary writes, and keeps the later updates', a
   const { out } = await undo();
   const [, id = ''] =
     /^(\S+) .* !! deleted 14 keys .* changed 26 keys under \/shop\/items\/$/m.exec(out) ?? [];
+  expect(id, out).not.toBe('');
   expect(out.split('\n').length, out).toBeLessThan(10);
   const result = await undo(id, '--yes');
   expect(result).toMatchObject({ exit: 1, out: 'Undid 34 keys, skipped 0, and refused 6.\n' });
@@ -90,7 +99,7 @@ test('S39: undoes a burst among ordinary writes, and keeps the later updates', a
 test('an undo asks first, can be repeated after an interruption, and can be undone', async () => {
   const keys = range(0, 200).map((at) => `/many/${at}`);
   await Promise.all(keys.map((key) => put(key, 'good')));
-  await sleep(betweenBurstsMs);
+  await endBurst();
   const { header } = await etcd.delete().prefix('/many/').exec();
   const { id } = await newestAction('/many/', Number(header.revision));
   expect((await undo(id)).err).toMatch(new RegExp(`then run: e2d undo ${id} .*--yes`));
@@ -101,7 +110,7 @@ test('an undo asks first, can be repeated after an interruption, and can be undo
   });
   expect(await valuesOf('/many/')).toEqual({});
 
-  await sleep(betweenBurstsMs);
+  await endBurst();
   const { putAll } = RawKeys.prototype;
   const spy = vi.spyOn(RawKeys.prototype, 'putAll');
   onTestFinished(() => spy.mockRestore());
@@ -205,7 +214,7 @@ test('an action has all writes of its transaction, also those that look routine'
   const { ID: lease } = await etcd.leaseClient.leaseGrant({ TTL: 600 });
   await put('/whole/plain', 'a');
   await etcd.kv.put({ key: Buffer.from('/whole/leased'), value: Buffer.from('b'), lease });
-  await sleep(betweenBurstsMs);
+  await endBurst();
   const { header } = await etcd.delete().prefix('/whole/').exec();
   await undo((await newestAction('/whole/', Number(header.revision))).id, '--yes');
   expect(await valuesOf('/whole/')).toEqual({ '/whole/plain': 'a', '/whole/leased': 'b' });

@@ -11,7 +11,11 @@ test('a process stopped by SIGSTOP is distinguished from a running one', async (
   const child = spawn('sleep', ['60']);
   onTestFinished(() => void child.kill('SIGKILL'));
   const pid = child.pid ?? 0;
-  expect(await conditionOf(pid)).toBe('other');
+  // While it loads, it may wait for the disk.
+  await waitUntil(async () => (await conditionOf(pid)) === 'other', {
+    what: 'the process is reported as running',
+    withinMs: 5_000,
+  });
   child.kill('SIGSTOP');
   await waitUntil(async () => (await conditionOf(pid)) === 'stopped', {
     what: 'the process is reported as stopped',
