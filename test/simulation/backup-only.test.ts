@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { CatchUpChecker } from '../../src/tools/simulation/backup-only/checkers/catch-up.ts';
 import {
   type BackupFaultKind,
@@ -337,6 +337,18 @@ test.each([
 ])('%s', async (_, seed) => {
   const { violations } = await runBackupScenario(drawBackupScenario(seed));
   expect(violations).toEqual([]);
+});
+
+test("S38: a clone's writer that restarts does not end the dispute of its original", async () => {
+  const { addMachine } = BackupWorld.prototype;
+  const spy = vi.spyOn(BackupWorld.prototype, 'addMachine');
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(function (this: BackupWorld, site, ...rest) {
+    const machine = addMachine.call(this, site, ...rest);
+    if (site !== this.original) this.time.setTimeout(() => machine.running?.stop(), 20_000);
+    return machine;
+  });
+  expect((await runBackupScenario(drawBackupScenario(32_208_362))).violations).toEqual([]);
 });
 
 test('S40: the checker knows the keys that were backed up since its last check', async () => {

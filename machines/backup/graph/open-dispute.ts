@@ -44,14 +44,9 @@ export function openDispute(
   return { ...contradiction, since, before };
 }
 
-/** Tells whether a lineage began before that of a dispute, as that of a clone's writer can. */
-export function precedesDispute(
-  entries: readonly SnapshotEntry[],
-  lineage: string,
-  { since }: Dispute,
-): boolean {
-  const lineages = snapshotsOfCluster(entries, lineage).map(({ record }) => record.lineage);
-  return lineages.indexOf(lineage) > lineages.indexOf(since.record.lineage);
+/** S38: only this lineage's writer may end the dispute, because another may back up a clone. */
+export function beganIn({ since }: Dispute, lineage: string): boolean {
+  return since.record.lineage === lineage;
 }
 
 /** A lineage, or the latest one of a cluster. */

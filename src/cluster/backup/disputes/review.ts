@@ -1,5 +1,5 @@
 import { idsOf } from '../../../../machines/backup/disputes.ts';
-import { precedesDispute, standingOf } from '../../../../machines/backup/graph/open-dispute.ts';
+import { beganIn, standingOf } from '../../../../machines/backup/graph/open-dispute.ts';
 import type { MemberId } from '../../../../machines/facts.ts';
 import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
@@ -68,8 +68,6 @@ export class Review {
       !seat.voters.some((voter) => voter.id === id) || (dispute && !verdicts.isCertain(seat, id));
     await verdicts.record(verdicts.damagedIn(seat).filter(isObsolete), 'cleared', seat);
     if (dispute && !(dispute.awaitsAnswers && dispute.voters.length > 1)) return [];
-    // Members that agree with an earlier history say nothing about the disputed one.
-    if (dispute && precedesDispute(entries, lineage, dispute)) return [];
     return withOtherVoters(otherMembers, seat, async (others) => {
       const members = [{ memberId: seat.memberId, endpoint }, ...others];
       const reached = idsOf(members);
@@ -115,7 +113,7 @@ export class Review {
     const { signal } = writer;
     const { judgement, dispute } = (await arbiter.examine({ ...writer, suspectIds })) ?? {};
     if (judgement?.kind === 'contradicted') await storeOtherHistory(signal);
-    else if (judgement?.kind === 'settled' && dispute) {
+    else if (judgement?.kind === 'settled' && dispute && beganIn(dispute, writer.lineage)) {
       const { catalogue, keys } = await open();
       await settleDispute(catalogue.store.objects, dispute, { keys, signal });
     } else return;

@@ -1,5 +1,5 @@
 import { externalLineages, latestHistoryOf } from '../../../../machines/backup/graph/graph.ts';
-import { openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
+import { beganIn, openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
 import { lineageBefore, originOf } from '../../../../machines/backup/graph/series.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import {
@@ -158,8 +158,10 @@ export async function takeAndUploadSnapshot(
     onProblem(
       `The backup has followed a damaged member, so ${record.id} starts a new history (S38).`,
     );
-    const dispute = openDispute(seen.entries, compared.lineage);
-    if (dispute) await settleDispute(objects, dispute, { keys: snapshots.keys, signal });
+    const dispute = openDispute(seen.entries, before);
+    const wroteIt = before === lineage || before === request.refutedLineage;
+    if (dispute && wroteIt && beganIn(dispute, before))
+      await settleDispute(objects, dispute, { keys: snapshots.keys, signal });
   } else if (isNewHistory || wasRolledBack(past, record)) onProblem(rollbackMessage(past, record));
   else if (past.newest === null && record.followsRestore && !record.dataLoss) {
     onProblem(
