@@ -27,18 +27,26 @@ export function unlessDisputed(
   const earlier = end ? endsOf(end) : [];
   // If etcd's side cannot be restored, `latest` may have fallen back to the earlier one.
   const disputed = current.filter(({ entry }) => isDisputed(entry, dispute, entries));
-  const describeSide = (data: string, points: readonly RestorePoint[], snapshot?: E2dEntry) => {
-    const blocker = points.length === 0 && snapshot && whyUnusable(snapshot, requester);
-    return blocker
-      ? [`${snapshot.id} has ${data}, but cannot be restored now. ${blocker}`]
-      : points.map(
-          (point) => `${nameOfPoint(point)} has ${data}, up to revision ${point.revision}.`,
-        );
+  const describeSide = (data: string, points: readonly RestorePoint[], snapshots: E2dEntry[]) => {
+    const newer = snapshots.filter(({ record }) =>
+      points.every((p) => p.revision < record.revision),
+    );
+    // One may lack only its key, although another is damaged.
+    const byBlocker = Map.groupBy(newer, (snapshot) => whyUnusable(snapshot, requester));
+    return [
+      ...points.map(
+        (point) => `${nameOfPoint(point)} has ${data}, up to revision ${point.revision}.`,
+      ),
+      ...[...byBlocker].flatMap(([blocker, [newest]]) =>
+        blocker && newest ? `${newest.id} has ${data}, but cannot be restored now. ${blocker}` : [],
+      ),
+    ];
   };
+  const all = snapshotsOfCluster(entries, dispute.since.record.lineage);
   const why = [
     `the backup is disputed (S38). At ${dispute.since.takenAt}, etcd's data contradicted it, and either side may be damaged.`,
-    ...describeSide("the earlier backup's data", earlier, dispute.before),
-    ...describeSide("etcd's data", disputed, dispute.since),
+    ...describeSide("the earlier backup's data", earlier, dispute.before ? [dispute.before] : []),
+    ...describeSide("etcd's data", disputed, all.slice(0, all.indexOf(dispute.since) + 1)),
   ].join(' ');
   const points = dispute.hasMajority ? [...disputed, ...earlier] : [...earlier, ...disputed];
   return refusePoint(
