@@ -1,3 +1,4 @@
+import { digestAt } from '../../../../machines/backup/digests.ts';
 import { type Evidence, judgeMembers, recordOf } from '../../../../machines/backup/disputes.ts';
 import {
   openDispute,
@@ -15,7 +16,8 @@ import { E2dError } from '../../../base/errors/e2d-error.ts';
 import type { SegmentSource } from '../change-log/unpacked-size.ts';
 import { contradicts, digestsIn } from '../digests/compare-history.ts';
 import type { KeyDigests } from '../digests/key-digests.ts';
-import type { StoredEnd } from '../digests/stored-end.ts';
+import { nullIfDamaged, type StoredEnd } from '../digests/stored-end.ts';
+import { proofOfSnapshot } from '../digests/stored-proofs.ts';
 import type { Arbiter } from './arbiter.ts';
 import { hasOtherChanges } from './other-changes.ts';
 
@@ -77,7 +79,8 @@ export async function judgeSnapshot(
       !(
         judged ||
         standingOf(entries, newest.lineage).isUnconfirmed ||
-        earlierRevision > end.point.revision
+        earlierRevision > end.point.revision ||
+        differsFromOtherWriter(keys, newest, snapshotCase)
       ) &&
       digestsIn(end).some(({ revision, digest }) => digest !== null && revision >= keys.first)
     : isRestored;
@@ -96,6 +99,26 @@ export async function judgeSnapshot(
     return { ...doubt, contradiction: { ...followedDamage, snapshotId } };
   if (!judged || (judged.isRevert && !judged.isDisputed)) return doubt;
   return { ...doubt, contradiction: { ...judged, snapshotId } };
+}
+
+/** A second `e2d backup` may have read an intact member since. It may also back up a clone. */
+function differsFromOtherWriter(
+  keys: KeyDigests,
+  { lineage, takenAt }: SnapshotRecord,
+  { entries, keys: encryptionKeys }: SnapshotCase,
+): boolean {
+  const differs = (record: SnapshotRecord) => {
+    const own = keys.at(record.revision);
+    try {
+      const proof = own === null ? null : proofOfSnapshot(record, encryptionKeys);
+      return proof !== null && own !== (digestAt(proof, record.revision) ?? own);
+    } catch (error) {
+      return nullIfDamaged(error);
+    }
+  };
+  return snapshotsOfCluster(entries, lineage).some(
+    ({ record }) => record.lineage !== lineage && record.takenAt >= takenAt && differs(record),
+  );
 }
 
 /** Returns null if nothing shows that the snapshot contradicts the backup. */

@@ -119,7 +119,7 @@ export class DamageRules {
     const [first, second] = damagedSnapshots(store, damage);
     damage.wasStored ||= first !== undefined;
     if (first !== undefined && second === undefined && recordKey(first.id) === change.key)
-      this.#risk ??= this.#riskOfSnapshot(first.keyspace, first.record);
+      this.#risk ??= this.#riskOfSnapshot(first.keyspace);
   }
 
   /** Reports damage that is restored without an operator, unless a known risk explains it. */
@@ -195,19 +195,11 @@ export class DamageRules {
     return this.#wasAlone && [...this.#damaged.values()].some(isLikeRevert);
   }
 
-  #riskOfSnapshot(
-    { revision, clusterId }: Keyspace,
-    { lineage }: SnapshotRecord,
-  ): KnownRisk | null {
+  #riskOfSnapshot({ revision, clusterId }: Keyspace): KnownRisk | null {
     const { store, damage } = this.#scene;
-    // After its first snapshot, a writer compares etcd with its own lineage, not a second writer's.
-    const ofLineage = store.snapshots.filter(({ record }) => record.lineage === lineage);
-    const own = ofLineage.length > 1 ? lineage : undefined;
-    const hidden = [...this.#damaged.values()].filter(
-      (one) => !contradicts(store, one, damage, own),
-    );
+    const hidden = [...this.#damaged.values()].filter((one) => !contradicts(store, one, damage));
     if (hidden.length === 0) return this.#looksReverted() ? 'damage-like-rollback' : null;
-    if (hidden.some((one) => comparableRevisions(store, one, damage, own).length > 0))
+    if (hidden.some((one) => comparableRevisions(store, one, damage).length > 0))
       return 'followed-damage';
     const hasSecond = this.#scene
       .reachableVoters()

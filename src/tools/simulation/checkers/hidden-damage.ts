@@ -48,31 +48,21 @@ export function hasUnsettledDamage(store: SimulatedStore, damage: DamageLedger):
 }
 
 /** Tells whether the backup has a true digest of a revision at which this member is wrong. */
-export function contradicts(
-  store: SimulatedStore,
-  member: RaftMember,
-  damage: DamageLedger,
-  lineage?: string,
-) {
-  const revisions = comparableRevisions(store, member, damage, lineage);
+export function contradicts(store: SimulatedStore, member: RaftMember, damage: DamageLedger) {
+  const revisions = comparableRevisions(store, member, damage);
   return revisions.some((revision) => revision >= damage.firstWrongRevision(member));
 }
 
-/**
- * Returns the revisions whose true digest the backup has, and this member has not compacted. With
- * `lineage`, only that part of the backup counts.
- */
+/** Returns the revisions whose true digest the backup has, and this member has not compacted. */
 export function comparableRevisions(
   store: SimulatedStore,
   member: RaftMember,
   damage: DamageLedger,
-  lineage?: string,
 ) {
   const unproved = unprovedSegments(store);
   const revisions = intactSnapshots(store)
     .filter(({ keyspace }) => keyspace.clusterId === member.clusterId && !damage.isIn(keyspace))
     .filter(({ id }) => store.isListed(recordKey(id)))
-    .filter(({ record }) => record.lineage === (lineage ?? record.lineage))
     // A later snapshot with a lower revision shows that a revert has undone this one.
     .filter(({ keyspace }, at, all) =>
       all.slice(0, at).every((later) => later.keyspace.revision >= keyspace.revision),
