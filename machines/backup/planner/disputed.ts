@@ -32,13 +32,15 @@ export function unlessDisputed(
       points.every((p) => p.revision < record.revision),
     );
     // One may lack only its key, although another is damaged.
-    const byBlocker = Map.groupBy(newer, (snapshot) => whyUnusable(snapshot, requester));
+    const newestBy = new Map(
+      newer.toReversed().map((one) => [whyUnusable(one, requester), one.id]),
+    );
     return [
       ...points.map(
         (point) => `${nameOfPoint(point)} has ${data}, up to revision ${point.revision}.`,
       ),
-      ...[...byBlocker].flatMap(([blocker, [newest]]) =>
-        blocker && newest ? `${newest.id} has ${data}, but cannot be restored now. ${blocker}` : [],
+      ...[...newestBy].flatMap(([blocker, id]) =>
+        blocker ? `${id} has ${data}, but cannot be restored now. ${blocker}` : [],
       ),
     ];
   };

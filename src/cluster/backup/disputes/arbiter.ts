@@ -9,7 +9,7 @@ import {
   type Measurement,
   type NewHistory,
 } from '../../../../machines/backup/disputes.ts';
-import { standingOf } from '../../../../machines/backup/graph/open-dispute.ts';
+import { type Dispute, standingOf } from '../../../../machines/backup/graph/open-dispute.ts';
 import { confirmedHistoryKey } from '../../../../machines/backup/verdict-records.ts';
 import { loadingMs } from '../../../../machines/database-time.ts';
 import type { MemberId } from '../../../../machines/facts.ts';
@@ -77,6 +77,7 @@ interface Unvouched extends Bounds {
 type Confirmation = 'confirmed' | 'unconfirmed' | NewHistory;
 
 export interface Examination extends Evidence {
+  readonly dispute?: (Dispute & Evidence['dispute']) | undefined;
   readonly judgement: Judgement;
   /** The last verified revision of the backup, at which the members were compared. */
   readonly revision: number;
@@ -133,7 +134,7 @@ export class Arbiter {
       all.every((one) => isIntact(one) || this.verdicts.isCertain(seat, one.memberId));
     const inquiry = { ...request, seat, end, firstIds: suspectIds, isEnough: hasNothingNew };
     const evidence = { ...standing, ...(await this.#gather(inquiry)) };
-    const result = { ...evidence, revision: end.point.revision, seat };
+    const result = { ...evidence, ...standing, revision: end.point.revision, seat };
     const memberIds = idsOf(evidence.measurements.filter((one) => !isIntact(one)));
     // The members that were not read would show what they showed before.
     if (hasNothingNew(evidence.measurements) && memberIds.length > 0) {
