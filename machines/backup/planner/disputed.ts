@@ -27,10 +27,10 @@ export function unlessDisputed(
   const earlier = end ? endsOf(end) : [];
   // If etcd's side cannot be restored, `latest` may have fallen back to the earlier one.
   const disputed = current.filter(({ entry }) => isDisputed(entry, dispute, entries));
+  const all = snapshotsOfCluster(entries, dispute.since.record.lineage);
+  const ageOf = ({ id }: SnapshotEntry) => all.findIndex((one) => one.id === id);
   const describeSide = (data: string, points: readonly RestorePoint[], snapshots: E2dEntry[]) => {
-    const newer = snapshots.filter(({ record }) =>
-      points.every((p) => p.revision < record.revision),
-    );
+    const newer = snapshots.filter((one) => points.every(({ entry }) => ageOf(one) < ageOf(entry)));
     // One may lack only its key, although another is damaged.
     const newestBy = new Map(
       newer.toReversed().map((one) => [whyUnusable(one, requester), one.id]),
@@ -44,11 +44,10 @@ export function unlessDisputed(
       ),
     ];
   };
-  const all = snapshotsOfCluster(entries, dispute.since.record.lineage);
   const why = [
     `the backup is disputed (S38). At ${dispute.since.takenAt}, etcd's data contradicted it, and either side may be damaged.`,
     ...describeSide("the earlier backup's data", earlier, dispute.before ? [dispute.before] : []),
-    ...describeSide("etcd's data", disputed, all.slice(0, all.indexOf(dispute.since) + 1)),
+    ...describeSide("etcd's data", disputed, all.slice(0, ageOf(dispute.since) + 1)),
   ].join(' ');
   const points = dispute.hasMajority ? [...disputed, ...earlier] : [...earlier, ...disputed];
   return refusePoint(
