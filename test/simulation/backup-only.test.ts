@@ -339,16 +339,34 @@ test.each([
   expect(violations).toEqual([]);
 });
 
-test("S38: a clone's writer that restarts does not end the dispute of its original", async () => {
+test.each([
+  ['restarts', { cloneStopsMs: 20_000, originalStopsAtMs: null }],
+  ['claims a handover', { cloneStopsMs: 2_000, originalStopsAtMs: 124_000 }],
+])("S38: a clone's writer that %s does not end the dispute of its original", async (_, times) => {
   const { addMachine } = BackupWorld.prototype;
   const spy = vi.spyOn(BackupWorld.prototype, 'addMachine');
   onTestFinished(() => spy.mockRestore());
-  spy.mockImplementation(function (this: BackupWorld, site, ...rest) {
-    const machine = addMachine.call(this, site, ...rest);
-    if (site !== this.original) this.time.setTimeout(() => machine.running?.stop(), 20_000);
-    return machine;
+  const written: string[] = [];
+  spy.mockImplementation(function (this: BackupWorld, site) {
+    const clone = addMachine.call(this, site);
+    if (site === this.original) return clone;
+    const { time, machine, onStoreChange } = this;
+    this.onStoreChange = (change, writer) => {
+      if (writer.name === clone.name) written.push(change.key);
+      onStoreChange(change, writer);
+    };
+    const afterMs = times.originalStopsAtMs === null ? 0 : times.originalStopsAtMs - time.nowMs();
+    time.setTimeout(() => clone.running?.stop(), afterMs + times.cloneStopsMs);
+    if (times.originalStopsAtMs === null) return clone;
+    time.setTimeout(() => {
+      machine.running?.stop();
+      time.setTimeout(machine.hold(), 21_000);
+    }, afterMs);
+    return clone;
   });
   expect((await runBackupScenario(drawBackupScenario(32_208_362))).violations).toEqual([]);
+  expect(written).not.toEqual([]);
+  expect(written.filter((key) => key.startsWith('e2d.verdicts/settled/'))).toEqual([]);
 });
 
 test('S40: the checker knows the keys that were backed up since its last check', async () => {

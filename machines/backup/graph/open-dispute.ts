@@ -44,11 +44,6 @@ export function openDispute(
   return { ...contradiction, since, before };
 }
 
-/** S38: only this lineage's writer may end the dispute, because another may back up a clone. */
-export function beganIn({ since }: Dispute, lineage: string): boolean {
-  return since.record.lineage === lineage;
-}
-
 /** A lineage, or the latest one of a cluster. */
 export type LineageOrCluster = string | { readonly clusterId: ClusterId };
 

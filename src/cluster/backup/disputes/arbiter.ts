@@ -101,6 +101,8 @@ export class Arbiter {
   readonly readAtMs = new Map<MemberId, number>();
   /** Whether a member has the history that the backup follows in a dispute. It overrides a verdict. */
   readonly sides = new Map<MemberId, boolean>();
+  /** This process has stored a snapshot in each of these. */
+  readonly writtenLineages = new Set<string>();
   readonly #deps: ArbiterDeps;
   /** The change log asks first. The snapshot that follows need not read each member again. */
   #last: { readonly url: string; readonly hash: string; readonly evidence: Evidence } | null = null;
@@ -158,6 +160,15 @@ export class Arbiter {
     if (judgement.kind === 'contradicted' && !judgement.isRevert && !standing.dispute)
       await this.verdicts.record(judgement.sourceIds, 'suspected', { ...seat, signal });
     return { ...result, judgement };
+  }
+
+  /**
+   * Tells whether a comparison with this lineage can end a dispute. An `e2d backup` that has stored
+   * no snapshot in the disputed lineage may back up a clone, which has the same IDs.
+   */
+  mayEnd({ since: { record } }: Dispute, lineage: string): boolean {
+    const isOwn = record.external === undefined || this.writtenLineages.has(lineage);
+    return isOwn && record.lineage === lineage;
   }
 
   /** Returns what is known about this member and this end of the backup, if it has objected. */

@@ -1,5 +1,5 @@
 import { idsOf } from '../../../../machines/backup/disputes.ts';
-import { beganIn, standingOf } from '../../../../machines/backup/graph/open-dispute.ts';
+import { standingOf } from '../../../../machines/backup/graph/open-dispute.ts';
 import type { MemberId } from '../../../../machines/facts.ts';
 import type { EtcdEndpoint } from '../../../adapters/etcd/client/endpoint.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
@@ -113,7 +113,7 @@ export class Review {
     const { signal } = writer;
     const { judgement, dispute } = (await arbiter.examine({ ...writer, suspectIds })) ?? {};
     if (judgement?.kind === 'contradicted') await storeOtherHistory(signal);
-    else if (judgement?.kind === 'settled' && dispute && beganIn(dispute, writer.lineage)) {
+    else if (judgement?.kind === 'settled' && dispute && arbiter.mayEnd(dispute, writer.lineage)) {
       const { catalogue, keys } = await open();
       await settleDispute(catalogue.store.objects, dispute, { keys, signal });
     } else return;

@@ -1,5 +1,5 @@
 import { externalLineages, latestHistoryOf } from '../../../../machines/backup/graph/graph.ts';
-import { beganIn, openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
+import { openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
 import { lineageBefore, originOf } from '../../../../machines/backup/graph/series.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import {
@@ -159,8 +159,7 @@ export async function takeAndUploadSnapshot(
       `The backup has followed a damaged member, so ${record.id} starts a new history (S38).`,
     );
     const dispute = openDispute(seen.entries, before);
-    const wroteIt = before === lineage || before === request.refutedLineage;
-    if (dispute && wroteIt && beganIn(dispute, before))
+    if (dispute && request.arbiter?.mayEnd(dispute, before))
       await settleDispute(objects, dispute, { keys: snapshots.keys, signal });
   } else if (isNewHistory || wasRolledBack(past, record)) onProblem(rollbackMessage(past, record));
   else if (past.newest === null && record.followsRestore && !record.dataLoss) {
@@ -169,6 +168,7 @@ export async function takeAndUploadSnapshot(
         'discarded writes exist only in the backup store. See "e2d snapshot list --ranges".',
     );
   }
+  request.arbiter?.writtenLineages.add(lineage);
   return record;
 }
 
