@@ -334,6 +334,7 @@ test.each([
   ['S38: the members of a restored cluster disagree at its first snapshot', 32_210_081],
   ['S38: the operator accepts a damaged member after a revert', 32_210_108],
   ['S38: only a second writer has the true value of a damaged key', 32_210_366],
+  ['S22: e2d restarts before its first snapshot, while the cluster is down', 32_233_025],
 ])('%s', async (_, seed) => {
   const { violations } = await runBackupScenario(drawBackupScenario(seed));
   expect(violations).toEqual([]);

@@ -105,12 +105,16 @@ export class BackupWorld {
     const { hosts } = site.cluster.data;
     const listed = this.settings.endpoints === 'first' ? hosts.slice(0, 1) : hosts;
     const stranger = site === this.original ? this.stranger : null;
-    const machine = new BackupMachine({
+    // Before the first snapshot, a new process can only take the first cluster that answers.
+    const isWrong = (url: string) =>
+      url === clientUrlOf(wrongHost) &&
+      (this.store.snapshots.length > 0 || !!machine.running?.lineage);
+    const machine: BackupMachine = new BackupMachine({
       name: `${site.name}-backup${this.machines.length + 1}`,
       world: this,
       random: this.random.fork(),
       endpoints: [...listed, ...(stranger ? [wrongHost] : [])].map(clientUrlOf),
-      clusterAt: (url) => (stranger && url === clientUrlOf(wrongHost) ? stranger : site).cluster,
+      clusterAt: (url) => (stranger && isWrong(url) ? stranger : site).cluster,
       onConnected: (name, cluster) => {
         const { clusters = new Set<Cluster>(), sinceMs = this.time.nowMs() } =
           this.lineages.get(name) ?? {};
