@@ -4,7 +4,7 @@ import {
   lastActiveMs,
 } from '../../../../machines/backup/graph/external-lineages.ts';
 import { latestHistoryOf } from '../../../../machines/backup/graph/graph.ts';
-import { isOpen } from '../../../../machines/backup/graph/open-dispute.ts';
+import { isOpen, openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
 import { lostBefore } from '../../../../machines/backup/graph/open-loss.ts';
 import { showsRestore } from '../../../../machines/backup/graph/timeline.ts';
 import type { RestorePlan } from '../../../../machines/backup/planner/types.ts';
@@ -141,12 +141,15 @@ async function compareWith(
     atStart === undefined &&
     (earlier.snapshots.some(isOpen) || (isNewer && !evidence.hasOtherDigest));
   const followsRestore = hasOtherKeys(evidence) && !isExplained;
+  const isRestored = hasOtherPosition || evidence.bumpedTo > lastRevision;
+  const dispute = openDispute(backup.listing.entries, earlier.name);
   const returned = open.find((one, at) => at === lost.length && one.clusterId === record.clusterId);
   const own = returned && (await readLineage(store, returned.lineage, signal));
   return {
     succession: { ...withLost(lost), ...(followsRestore && { followsRestore }) },
     isOtherCluster: lost.at(-1)?.lineage !== open.at(-1)?.lineage,
     ...(followsRestore && differsInOneValue(evidence) && { otherValueIn: newest.id }),
+    ...(followsRestore && !isRestored && dispute && { otherSideOf: dispute.snapshotId }),
     ...(own && { ownBackup: { end: own.end, history: own.records } }),
     data: lost.includes(ofLast.cluster) ? 'lost' : ofLast.keys?.stored === 0 ? 'empty' : 'kept',
   };

@@ -40,6 +40,8 @@ export interface SuccessionVerdict {
   readonly ownBackup?: Witness;
   /** S38: the snapshot whose history differs only in one value, which no digest could show. */
   readonly otherValueIn?: string;
+  /** S38: the keys differ, and may be the other side of the dispute over this snapshot. */
+  readonly otherSideOf?: string;
 }
 
 interface Witness extends Pick<SnapshotCase, 'history'> {
@@ -112,10 +114,10 @@ export class SnapshotScan {
     );
     // S40 comes before S38: another cluster differs from the backup without any damage.
     const byOwnBackup = verdict?.ownBackup && (await this.#judge(keys, record, verdict.ownBackup));
-    const ofValue = judged.isUnconfirmed ? disputeOverValue(verdict, record) : undefined;
+    const ofKeys = verdict && disputeOverKeys(verdict, judged, record);
     const contradiction = verdict?.isOtherCluster
       ? byOwnBackup?.contradiction
-      : (judged.contradiction ?? ofValue);
+      : (judged.contradiction ?? ofKeys);
     if (this.#failure !== null) onScanFailed?.(this.#failure.problem);
     const first = Math.max(this.#revision, (keys?.revision ?? 0) - maxRecordedDigests);
     const range = keys?.range(first, keys.revision) ?? { first, digests: '' };
@@ -130,7 +132,7 @@ export class SnapshotScan {
       isOtherHistory,
       contradiction,
       isUnconfirmed: judged.isUnconfirmed === true && votersOf(record.members).length > 1,
-      succession: verdict && (judged.hasRival || ofValue) ? withoutRestore : verdict?.succession,
+      succession: verdict && (judged.hasRival || ofKeys) ? withoutRestore : verdict?.succession,
       keyCount: keys?.keyCount ?? null,
     };
   }
@@ -167,13 +169,19 @@ export class SnapshotScan {
   }
 }
 
-/** S38: one other value shows no revert, unless a second member has it too. */
-function disputeOverValue(
-  verdict: SuccessionVerdict | undefined,
+/**
+ * S38: other keys show no revert during a dispute. Nor does one other value, unless a second member
+ * has it too.
+ */
+function disputeOverKeys(
+  { isOtherCluster, otherSideOf, otherValueIn }: SuccessionVerdict,
+  { contradiction, isUnconfirmed }: SnapshotJudgement,
   { members }: SnapshotRecord,
 ): Contradiction | undefined {
-  const snapshotId = verdict?.otherValueIn;
-  if (snapshotId === undefined || verdict?.isOtherCluster) return undefined;
+  if (isOtherCluster) return undefined;
+  const dispute = { hasMajority: false, isRevert: false, isDisputed: true };
+  if (otherSideOf !== undefined && !contradiction) return { snapshotId: otherSideOf, ...dispute };
+  if (otherValueIn === undefined || !isUnconfirmed) return undefined;
   const others = votersOf(members).length > 1 && ({ awaitsAnswers: true } as const);
-  return { snapshotId, hasMajority: false, isRevert: false, isDisputed: true, ...others };
+  return { snapshotId: otherValueIn, ...dispute, ...others };
 }
