@@ -3,6 +3,7 @@ import { distrustOf, isListedAsEncrypted } from '../../../machines/backup/encryp
 import { lineagesAlongside, otherClustersOf } from '../../../machines/backup/graph/copies.ts';
 import { currentLineage } from '../../../machines/backup/graph/current-lineage.ts';
 import { snapshotsOf } from '../../../machines/backup/graph/graph.ts';
+import { successorOf } from '../../../machines/backup/graph/lineages.ts';
 import {
   isOfUndoneHistory,
   undoneBy,
@@ -90,7 +91,10 @@ export async function findRestoreTarget(
   backup: BackupReader,
   { report, mode, askPosition }: NodeState,
 ): Promise<RestoreTarget> {
-  const { lineage } = report.cluster;
+  const isRollback = mode === 'goBack';
+  const own = report.cluster.lineage;
+  // S15: an operator may have recovered the cluster while this node was away.
+  const lineage = own === null || isRollback ? own : successorOf(backup.listing.entries, own);
   const query = { request, seeker: restoreTargetFor(lineage, backup, nodesIn(report)) };
   const { plan, shown, ...changes } = await runWithPlan(backup, query, async (candidate) => ({
     plan: candidate,
@@ -98,7 +102,6 @@ export async function findRestoreTarget(
   }));
   const unnamed = await unnamedBackupError(plan, backup, { ...query, command: 'restore' });
   if (unnamed) throw unnamed;
-  const isRollback = mode === 'goBack';
   const laterChanges = isRollback ? [] : await laterChangesWarnings(plan, backup);
   const givenUp = isRollback ? [] : await pointsGivenUp(plan, backup, report);
   // S34: the preview offers these points.
