@@ -81,7 +81,8 @@ function intactChanges(store: SimulatedStore, logs: readonly E2dEntry[]) {
 
 /**
  * Segments are linked by their names. If one is deleted, and another node stores its revisions again
- * with other boundaries, nothing leads to the segment after it.
+ * with other boundaries, nothing leads to the segment after it. Nor does anything lead past a damaged
+ * segment once two histories share the log.
  */
 function linkableSegments(entry: E2dEntry, store: SimulatedStore) {
   const segments = segmentsAfterSnapshot(entry, store);
@@ -90,5 +91,14 @@ function linkableSegments(entry: E2dEntry, store: SimulatedStore) {
   const ends = new Set(names.map((name) => name?.last));
   const startsInside = (first: number) =>
     !ends.has(first - 1) && names.some((name) => name && name.first < first && name.last >= first);
-  return segments.filter((_, at) => !startsInside(names[at]?.first ?? 0));
+  const firsts = names.map((name) => name?.first ?? 0);
+  const isForked = (at: number) => firsts.filter((first) => first === firsts[at]).length > 1;
+  const rivals = firsts.filter((_, at) => segments[at]?.[1].isForeign && isForked(at));
+  const cuts = segments
+    .flatMap(([key], at) =>
+      store.damagedSegments.has(key) && !isForked(at) ? (names[at]?.last ?? []) : [],
+    )
+    .filter((last) => rivals.some((first) => first <= last + 1));
+  const isLinked = (first = 0) => !startsInside(first) && cuts.every((last) => first <= last);
+  return segments.filter((_, at) => isLinked(firsts[at]));
 }
