@@ -38,7 +38,10 @@ function backups({ store, clusterIds, rollBackCount, damage }: World): readonly 
     const hasSkipped = damage.wasStored && damage.missingRevisions(snapshot.keyspace.clusterId) > 0;
     const logs =
       rollBackCount > 0 || hasSkipped ? [snapshot] : readableLogs(store, snapshot.record.lineage);
-    const changes = intactChanges(store, joinableLogs(store, snapshot, logs));
+    // The changes of a history that began with a damaged value do not continue an intact one.
+    const isOfHistory = ({ record }: E2dEntry) =>
+      !damage.wasStored || record.ordinal === snapshot.record.ordinal;
+    const changes = intactChanges(store, joinableLogs(store, snapshot, logs.filter(isOfHistory)));
     const writes = new Set(snapshot.keyspace.writes);
     for (let revision = snapshot.keyspace.revision + 1; changes.has(revision); revision += 1) {
       for (const write of changes.get(revision) ?? []) writes.add(write);
