@@ -336,6 +336,7 @@ test.each([
   ['S38: only a second writer has the true value of a damaged key', 32_210_366],
   ['S22: e2d restarts before its first snapshot, while the cluster is down', 32_233_025],
   ['S38: the other side of a dispute is no revert after a compaction', 32_233_231],
+  ['S38: the keys of a member that was found damaged show no revert', 32_237_471],
 ])('%s', async (_, seed) => {
   const { violations } = await runBackupScenario(drawBackupScenario(seed));
   expect(violations).toEqual([]);

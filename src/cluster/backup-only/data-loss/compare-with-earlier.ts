@@ -149,7 +149,13 @@ async function compareWith(
     succession: { ...withLost(lost), ...(followsRestore && { followsRestore }) },
     isOtherCluster: lost.at(-1)?.lineage !== open.at(-1)?.lineage,
     ...(followsRestore && differsInOneValue(evidence) && { otherValueIn: newest.id }),
-    ...(followsRestore && !isRestored && dispute && { otherSideOf: dispute.snapshotId }),
+    ...(followsRestore &&
+      !isRestored && {
+        otherKeys: {
+          snapshotId: dispute?.snapshotId ?? newest.id,
+          isDisputed: dispute !== undefined,
+        },
+      }),
     ...(own && { ownBackup: { end: own.end, history: own.records } }),
     data: lost.includes(ofLast.cluster) ? 'lost' : ofLast.keys?.stored === 0 ? 'empty' : 'kept',
   };

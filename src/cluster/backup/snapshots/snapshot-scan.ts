@@ -40,8 +40,8 @@ export interface SuccessionVerdict {
   readonly ownBackup?: Witness;
   /** S38: the snapshot whose history differs only in one value, which no digest could show. */
   readonly otherValueIn?: string;
-  /** S38: the keys differ, and may be the other side of the dispute over this snapshot. */
-  readonly otherSideOf?: string;
+  /** S38: only the keys differ from this snapshot's history, which may be in a dispute already. */
+  readonly otherKeys?: Pick<Contradiction, 'snapshotId' | 'isDisputed'>;
 }
 
 interface Witness extends Pick<SnapshotCase, 'history'> {
@@ -114,7 +114,9 @@ export class SnapshotScan {
     );
     // S40 comes before S38: another cluster differs from the backup without any damage.
     const byOwnBackup = verdict?.ownBackup && (await this.#judge(keys, record, verdict.ownBackup));
-    const ofKeys = verdict && disputeOverKeys(verdict, judged, record);
+    const { verdicts } = this.#options.judgedBy?.member?.arbiter ?? {};
+    const damaged = verdicts?.damagedAmong(record.clusterId ?? '', votersOf(record.members)) ?? [];
+    const ofKeys = verdict && disputeOverKeys(verdict, judged, record, damaged.length > 0);
     const contradiction = verdict?.isOtherCluster
       ? byOwnBackup?.contradiction
       : (judged.contradiction ?? ofKeys);
@@ -170,17 +172,19 @@ export class SnapshotScan {
 }
 
 /**
- * S38: other keys show no revert during a dispute. Nor does one other value, unless a second member
- * has it too.
+ * S38: other keys show no revert during a dispute, or while a voter is known to be damaged. Nor does
+ * one other value, unless a second member has it too.
  */
 function disputeOverKeys(
-  { isOtherCluster, otherSideOf, otherValueIn }: SuccessionVerdict,
+  { isOtherCluster, otherKeys, otherValueIn }: SuccessionVerdict,
   { contradiction, isUnconfirmed }: SnapshotJudgement,
   { members }: SnapshotRecord,
+  hasDamagedVoter: boolean,
 ): Contradiction | undefined {
   if (isOtherCluster) return undefined;
   const dispute = { hasMajority: false, isRevert: false, isDisputed: true };
-  if (otherSideOf !== undefined && !contradiction) return { snapshotId: otherSideOf, ...dispute };
+  if (otherKeys && !contradiction && (otherKeys.isDisputed || hasDamagedVoter))
+    return { ...otherKeys, ...dispute };
   if (otherValueIn === undefined || !isUnconfirmed) return undefined;
   const others = votersOf(members).length > 1 && ({ awaitsAnswers: true } as const);
   return { snapshotId: otherValueIn, ...dispute, ...others };
