@@ -44,6 +44,13 @@ export function openDispute(
   return { ...contradiction, since, before };
 }
 
+/** Returns the first snapshots of the histories that the backup has left again during a dispute. */
+export function leftDuring({ since }: Dispute, entries: readonly SnapshotEntry[]): E2dEntry[] {
+  const { snapshots: current } = historyOf(since, entries);
+  const all = snapshotsOfCluster(entries, since.record.lineage);
+  return all.filter((entry) => isOpen(entry) && !current.includes(entry));
+}
+
 /** A lineage, or the latest one of a cluster. */
 export type LineageOrCluster = string | { readonly clusterId: ClusterId };
 
@@ -65,7 +72,10 @@ export function standingOf(entries: readonly SnapshotEntry[], name: LineageOrClu
 
 /** S38: returns the snapshots that retention keeps for a dispute, each with the reason. */
 export function heldForDispute(entries: readonly SnapshotEntry[], lineage: string) {
-  const { since, before } = openDispute(entries, lineage) ?? {};
-  const held = [...(since ? [since] : []), ...(before ? historyOf(before, entries).snapshots : [])];
+  const dispute = openDispute(entries, lineage);
+  if (dispute === undefined) return [];
+  const { since, before } = dispute;
+  const others = [...leftDuring(dispute, entries), ...(before ? [before] : [])];
+  const held = [since, ...others.flatMap((entry) => historyOf(entry, entries).snapshots)];
   return held.map(({ id }) => [id, 'Kept while the backup is disputed (S38).'] as const);
 }

@@ -1,4 +1,9 @@
-import { type Dispute, openDispute, snapshotsOfCluster } from '../graph/open-dispute.ts';
+import {
+  type Dispute,
+  leftDuring,
+  openDispute,
+  snapshotsOfCluster,
+} from '../graph/open-dispute.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
 import { nameOfPoint, pointsOf, refusePoint } from './refusals.ts';
@@ -11,6 +16,9 @@ import type {
   StoreContents,
 } from './types.ts';
 import { whyUnusable } from './view.ts';
+
+/** Each one can cost a listing. */
+const maxLeftHistories = 2;
 
 /** S38: `latest` asks an operator while nobody knows which of two histories is the damaged one. */
 export function unlessDisputed(
@@ -25,6 +33,12 @@ export function unlessDisputed(
   const end = dispute.before && planEnd(dispute.before);
   if (end?.kind === 'unread') return end;
   const earlier = end ? endsOf(end) : [];
+  const left = leftDuring(dispute, entries).slice(0, maxLeftHistories);
+  const between: RestorePoint[] = [];
+  for (const outcome of left.map((entry) => planEnd(entry))) {
+    if (outcome.kind === 'unread') return outcome;
+    for (const point of endsOf(outcome)) between.push(point);
+  }
   // If etcd's side cannot be restored, `latest` may have fallen back to the earlier one.
   const disputed = current.filter(({ entry }) => isDisputed(entry, dispute, entries));
   const all = snapshotsOfCluster(entries, dispute.since.record.lineage);
@@ -47,9 +61,11 @@ export function unlessDisputed(
   const why = [
     `the backup is disputed (S38). At ${dispute.since.takenAt}, etcd's data contradicted it, and either side may be damaged.`,
     ...describeSide("the earlier backup's data", earlier, dispute.before ? [dispute.before] : []),
+    ...describeSide('data that etcd had in between', between, left),
     ...describeSide("etcd's data", disputed, all.slice(0, ageOf(dispute.since) + 1)),
   ].join(' ');
-  const points = dispute.hasMajority ? [...disputed, ...earlier] : [...earlier, ...disputed];
+  const later = [...disputed, ...between];
+  const points = dispute.hasMajority ? [...later, ...earlier] : [...earlier, ...later];
   return refusePoint(
     'forked',
     { point: 'the latest revision', why },
