@@ -3,7 +3,8 @@ import { memoize } from '../../plain-data.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { type E2dEntry, takenAtMs } from '../snapshot-order.ts';
 import { type Edge, isTakeover } from './edges.ts';
-import { graphOf, type Lineage, lineagesIn } from './graph.ts';
+import { graphOf, type Lineage, lineagesIn, snapshotsOf } from './graph.ts';
+import { haveOtherOwners } from './owners.ts';
 
 /** Returns the last lineage of each cluster in the backup store. */
 export function lastLineages(entries: readonly SnapshotEntry[]): readonly string[] {
@@ -156,6 +157,14 @@ export function successorOf(entries: readonly SnapshotEntry[], name: string): st
     if (edge) line.add(edge.later);
   }
   return [...line].at(-1) ?? name;
+}
+
+/** S33: like `successorOf`, but ignores a successor on other machines, which may be a copy. */
+export function ownSuccessorOf(entries: readonly SnapshotEntry[], name: string): string {
+  const successor = successorOf(entries, name);
+  return haveOtherOwners(snapshotsOf(entries, name), snapshotsOf(entries, successor))
+    ? name
+    : successor;
 }
 
 function supersedes(edge: Edge): boolean {

@@ -3,7 +3,7 @@ import { distrustOf, isListedAsEncrypted } from '../../../machines/backup/encryp
 import { lineagesAlongside, otherClustersOf } from '../../../machines/backup/graph/copies.ts';
 import { currentLineage } from '../../../machines/backup/graph/current-lineage.ts';
 import { snapshotsOf } from '../../../machines/backup/graph/graph.ts';
-import { successorOf } from '../../../machines/backup/graph/lineages.ts';
+import { ownSuccessorOf } from '../../../machines/backup/graph/lineages.ts';
 import {
   isOfUndoneHistory,
   undoneBy,
@@ -94,7 +94,7 @@ export async function findRestoreTarget(
   const isRollback = mode === 'goBack';
   const own = report.cluster.lineage;
   // S15: an operator may have recovered the cluster while this node was away.
-  const lineage = own === null || isRollback ? own : successorOf(backup.listing.entries, own);
+  const lineage = own === null || isRollback ? own : ownSuccessorOf(backup.listing.entries, own);
   const query = { request, seeker: restoreTargetFor(lineage, backup, nodesIn(report)) };
   const { plan, shown, ...changes } = await runWithPlan(backup, query, async (candidate) => ({
     plan: candidate,

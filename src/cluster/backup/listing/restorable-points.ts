@@ -2,7 +2,7 @@ import { snapshotBlocker } from '../../../../machines/backup/candidates.ts';
 import { lineageOfNodes, withoutOtherClusters } from '../../../../machines/backup/graph/copies.ts';
 import { graphOf, hasLineage } from '../../../../machines/backup/graph/graph.ts';
 import { type History, historiesOfLineage } from '../../../../machines/backup/graph/histories.ts';
-import { successorOf } from '../../../../machines/backup/graph/lineages.ts';
+import { ownSuccessorOf } from '../../../../machines/backup/graph/lineages.ts';
 import { openDispute } from '../../../../machines/backup/graph/open-dispute.ts';
 import type { RestoringNodes } from '../../../../machines/backup/graph/owners.ts';
 import { hasSnapshot } from '../../../../machines/backup/graph/timeline.ts';
@@ -88,7 +88,7 @@ export async function pointInsteadOfLatest(
     (await backup.plan({ kind: 'latest' }, candidate)).kind === 'plan';
   // `e2d restore` knows only the node's lineage, and not the snapshot that the node saw last.
   const [own] = requester.lineages;
-  const lineage = own === undefined ? null : successorOf(backup.listing.entries, own);
+  const lineage = own === undefined ? null : ownSuccessorOf(backup.listing.entries, own);
   const command = restoreTargetFor(lineage, backup, requester.nodes);
   if ((await works(requester)) && (await works(command))) return null;
   const point = await bestRestorablePoint(backup, requester);

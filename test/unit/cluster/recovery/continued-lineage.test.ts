@@ -128,3 +128,19 @@ describe('S15: of two lineages that both continued, a recovery', () => {
     expect(remedy?.text).toBe('To use another source, run "e2d recover --source latest".');
   });
 });
+
+test.each([
+  ['S15: latest follows a recovery that the node has missed', '10.0.0.1', 'elm'],
+  ['S33: latest does not follow a recovery on other machines', '10.9.0.1', 'oak'],
+])('%s', async (_, host, expected) => {
+  const membersAt = (at: string) => [
+    { id: 'a1', name: 'n1', learner: false, peerUrls: [`http://${at}:2380`], clientUrls: [] },
+  ];
+  const built = new BackupFixture();
+  const oak = built.snapshot(10, { lineage: 'oak', members: membersAt('10.0.0.1') });
+  const parent = { lineage: 'oak', revision: 10, snapshotId: oak.id, replaces: 'oak' };
+  built.snapshot(100, { lineage: 'elm', members: membersAt(host), parent });
+  const node = { report: reportOf('oak'), mode: 'approve', askPosition: async () => null } as const;
+  const { entry } = await findRestoreTarget({ kind: 'latest' }, await built.reader(), node);
+  expect(entry).toMatchObject({ record: { lineage: expected } });
+});
