@@ -8,14 +8,21 @@ import { lastLineages } from '../graph/lineages.ts';
 import { branchRevision } from '../point-in-time.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { parseSnapshotId } from '../snapshot-id.ts';
-import { type E2dEntry, isE2dEntry, takenAtMs } from '../snapshot-order.ts';
+import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
 import { mayBeNewer } from '../stored-lineage.ts';
 import type { Branch } from './branches.ts';
 import { askForLineage, recordIsMissing } from './latest-messages.ts';
 import { noUsableSnapshot } from './refusals.ts';
 import { newestIn } from './runs.ts';
 import type { Refusal, Requester, StoreContents, Unread } from './types.ts';
-import { lowestId, type View, viewOf, whyUnusable, windowSizes } from './view.ts';
+import {
+  includeLastWrites,
+  lowestId,
+  type View,
+  viewOf,
+  whyUnusable,
+  windowSizes,
+} from './view.ts';
 
 type Snapshots = Pick<StoreContents, 'entries' | 'unknown'>;
 
@@ -134,9 +141,6 @@ function withoutRecord(first: SnapshotEntry, { entries }: Snapshots): readonly S
     .map(({ id }) => ({ id, sentence: recordIsMissing }));
 }
 
-/** A node that takes over may start several logs in this time, while the last writer continues. */
-const takeoverMs = 60_000;
-
 /** Asks for the change logs of a snapshot's history, newest first, until its end can be planned. */
 export function searchFrom(first: E2dEntry, start: Start): Search | Unread {
   const { entries, logs, listedFrom } = start.contents;
@@ -159,13 +163,8 @@ export function searchFrom(first: E2dEntry, start: Start): Search | Unread {
     if (listed === undefined || listed > logsFrom)
       return isEnough ? { ...search, olderLogs } : olderLogs;
     // After a wrong clock, the listing also has older logs, which say nothing about the last one.
-    const [last, ...earlier] = recent.filter(({ id }) => {
-      const log = logs.get(id);
-      return log !== undefined && newestIn(log) > 0;
-    });
-    isEnough = earlier.some(
-      (one) => last && Math.abs(takenAtMs(last) - takenAtMs(one)) >= takeoverMs,
-    );
+    const used = recent.flatMap(({ id }) => logs.get(id) ?? []).filter((log) => newestIn(log) > 0);
+    isEnough = includeLastWrites(used.map((log) => log.start.snapshotId));
   }
   return { ...search, olderLogs: null };
 }

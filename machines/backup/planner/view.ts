@@ -1,5 +1,6 @@
 import { snapshotBlocker } from '../candidates.ts';
 import type { History } from '../graph/histories.ts';
+import { parseSnapshotId } from '../snapshot-id.ts';
 import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
 import { Comparer } from './comparer.ts';
 import { withoutDiverged } from './doubts.ts';
@@ -124,6 +125,15 @@ function mayLackUsers({ entry, revision }: ReplayPath, previous: E2dEntry, view:
 
 /** A log can continue for a day while other snapshots are taken, so one log is never enough. */
 export const minLogs = 2;
+/** A node that takes over may start several logs in this time, while the last writer continues. */
+const takeoverMs = 60_000;
+
+/** Tells whether the last logs, given by their snapshots' IDs, include every one that may still run. */
+export function includeLastWrites(ids: readonly string[]): boolean {
+  const times = ids.map((id) => parseSnapshotId(id)?.takenAtMs ?? 0);
+  return times.some((ms) => Math.abs(ms - (times[0] ?? ms)) >= takeoverMs);
+}
+
 /** The search widens quickly, because snapshots without a log cost nothing to list. */
 const widenBy = 8;
 

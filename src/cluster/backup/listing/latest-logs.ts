@@ -5,7 +5,11 @@ import {
   highestRevision,
   type StoredRevisions,
 } from '../../../../machines/backup/highest-revision.ts';
-import { lowestId, minLogs, windowSizes } from '../../../../machines/backup/planner/view.ts';
+import {
+  includeLastWrites,
+  lowestId,
+  windowSizes,
+} from '../../../../machines/backup/planner/view.ts';
 import { byTime, type E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import { revisionJump } from '../../../../machines/backup/stored-lineage.ts';
 import type { BackupReader } from './backup-reader.ts';
@@ -25,7 +29,7 @@ export async function listLastLogs(
     await backup.listLogs(newest.record.lineage, lowestId(window));
     const logs = window.flatMap(({ id }) => backup.contents.logs.get(id) ?? []);
     const used = logs.filter(({ listed, coverage }) => listed.length + coverage.length > 0);
-    if (used.length >= minLogs) return;
+    if (includeLastWrites(used.map(({ start }) => start.snapshotId))) return;
   }
 }
 

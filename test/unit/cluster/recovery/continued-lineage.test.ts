@@ -1,5 +1,11 @@
 import { describe, expect, test } from 'vitest';
+import { highestRevision } from '../../../../machines/backup/highest-revision.ts';
 import { renderApproval } from '../../../../src/cli/restore/preview.ts';
+import {
+  lastRevisionIn,
+  listLatestChangeLogs,
+} from '../../../../src/cluster/backup/change-log/segments/list-change-logs.ts';
+import { readStoredRevisions } from '../../../../src/cluster/backup/listing/latest-logs.ts';
 import { sourceRemedies } from '../../../../src/cluster/recovery/plan-recovery.ts';
 import { findRestoreTarget } from '../../../../src/cluster/recovery/plan-restore.ts';
 import { bestPointFor } from '../../../../src/cluster/recovery/restore-point.ts';
@@ -143,4 +149,16 @@ test.each([
   const node = { report: reportOf('oak'), mode: 'approve', askPosition: async () => null } as const;
   const { entry } = await findRestoreTarget({ kind: 'latest' }, await built.reader(), node);
   expect(entry).toMatchObject({ record: { lineage: expected } });
+});
+
+test('S1: every reader finds the change log that ran when another node took over', async () => {
+  const built = new BackupFixture();
+  const [first, second, third] = [built.snapshot(10), built.snapshot(20), built.snapshot(30)];
+  await built.log(first, 50);
+  await built.log(second, 35);
+  await built.log(third, 45);
+  const { signal } = new AbortController();
+  const logs = await listLatestChangeLogs(built.objects, [third, second, first], { signal });
+  expect(lastRevisionIn([...logs.values()].flat())).toBe(50);
+  expect(highestRevision(await readStoredRevisions(await built.reader()))).toBe(50);
 });

@@ -4,7 +4,11 @@ import { lineagesIn, snapshotsOf } from '../../../../../machines/backup/graph/gr
 import { historyOf } from '../../../../../machines/backup/graph/histories.ts';
 import { recordedEnds } from '../../../../../machines/backup/graph/lineage-ends.ts';
 import { takeoverPoints } from '../../../../../machines/backup/graph/lineages.ts';
-import { lowestId, minLogs, windowSizes } from '../../../../../machines/backup/planner/view.ts';
+import {
+  includeLastWrites,
+  lowestId,
+  windowSizes,
+} from '../../../../../machines/backup/planner/view.ts';
 import type { SnapshotEntry } from '../../../../../machines/backup/snapshot-entry.ts';
 import { type E2dEntry, latestHistory } from '../../../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../../../machines/backup/snapshot-record.ts';
@@ -57,7 +61,7 @@ export async function listLatestChangeLogs(
     const after = `${lineageDirectory(lineage)}${oldest}`;
     const found = await listChangeLogs(objects, lineage, { signal, after });
     latest = new Map([...found].filter(([id]) => ids.includes(id)));
-    if (latest.size >= minLogs) break;
+    if (includeLastWrites(ids.filter((id) => latest.has(id)))) break;
   }
   return latest;
 }
