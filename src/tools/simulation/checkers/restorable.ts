@@ -2,6 +2,7 @@ import { basename } from 'node:path';
 import { parseSegmentName } from '../../../../machines/backup/change-log-segments.ts';
 import { digestAt } from '../../../../machines/backup/digests.ts';
 import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
+import { dataKey } from '../../../cluster/backup/listing/layout.ts';
 import { writesIn } from '../etcd/writes.ts';
 import { writesOf } from '../store/apply-changes.ts';
 import type { SimulatedStore } from '../store/simulated-store.ts';
@@ -39,8 +40,13 @@ function backups({ store, clusterIds, rollBackCount, damage }: World): readonly 
     const logs =
       rollBackCount > 0 || hasSkipped ? [snapshot] : readableLogs(store, snapshot.record.lineage);
     // The changes of a history that began with a damaged value do not continue an intact one.
-    const isOfHistory = ({ record }: E2dEntry) =>
-      !damage.wasStored || record.ordinal === snapshot.record.ordinal;
+    const isOfHistory = ({ id, record }: E2dEntry) => {
+      const data = store.objects.get(dataKey(id));
+      const isDamaged = data?.kind === 'data' && damage.isIn(data.keyspace);
+      return (
+        record.ordinal === snapshot.record.ordinal || isDamaged === damage.isIn(snapshot.keyspace)
+      );
+    };
     const changes = intactChanges(store, joinableLogs(store, snapshot, logs.filter(isOfHistory)));
     const writes = new Set(snapshot.keyspace.writes);
     for (let revision = snapshot.keyspace.revision + 1; changes.has(revision); revision += 1) {
