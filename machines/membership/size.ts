@@ -1,7 +1,7 @@
 import type { ClusterDesiredState } from '../desired-state.ts';
 import type { ClusterId, Member, MemberId, Peer } from '../facts.ts';
 import { mayBeMember } from '../member-hashes.ts';
-import { memberProblems, problemOf } from '../member-health.ts';
+import { lacksWrites, memberProblems, problemOf } from '../member-health.ts';
 import {
   committedIndex,
   isNodeOfMember,
@@ -175,7 +175,12 @@ export function departingMember(facts: ResizeFacts): Member | undefined {
   const unhealthy = votersOf(members).filter((member) => !serving.includes(member));
   if (wantedSize !== undefined && members.length > wantedSize) {
     const candidates = unhealthy.length > 0 ? unhealthy : departureOrder(facts);
-    return learner ?? candidates.find((member) => !isKept(member, facts));
+    const next = candidates.find((member) => !isKept(member, facts));
+    // S38: if all who stay have skipped writes, this member has their only copy.
+    const lacks = ({ id }: Member) => lacksWrites(facts.statuses[id]);
+    const staying = serving.filter((member) => member !== next);
+    const isNeeded = next && !lacks(next) && staying.length > 0 && staying.every(lacks);
+    return learner ?? (isNeeded ? undefined : next);
   }
   if (members.length === 1 || (learner !== undefined && !mayLeaveNow(learner, facts))) {
     return undefined;

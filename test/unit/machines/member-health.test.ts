@@ -78,3 +78,15 @@ test('S28: if all members lack their files, each can still be replaced', () => {
   expect(departingMember({ ...facts, ...leaving('b') })?.name).toBe('b');
   expect(leaderIsToLeave({ ...facts, ...leaving('a') })).toBe(true);
 });
+
+test('S38: shrinking keeps the only member that has not skipped writes', () => {
+  const shrinking = (ofLeader: Partial<MemberStatus>) => {
+    const seen = {
+      members: [member('a'), member('b')],
+      statuses: { ma: status('a', ofLeader), mb: status('b') },
+    };
+    return departingMember({ ...evidence({ ...seen, peers }), wantedSize: 1 })?.name;
+  };
+  expect(shrinking({})).toBe('b');
+  expect(shrinking({ lowerRevisionProbes: 3 })).toBeUndefined();
+});
