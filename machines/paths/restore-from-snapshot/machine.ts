@@ -229,6 +229,7 @@ const active = restoreSetup.createStateConfig({
           ],
           onError: [
             { guard: 'proposalIsPending', ...onFailed, target: 'withdrawingProposal' },
+            { guard: withError('ownDataIsGone'), ...onFailed, target: 'withdrawingProposal' },
             onFailed,
           ],
         },

@@ -1,5 +1,5 @@
 import { changeLogIsEnabled } from '../../backup/change-log.ts';
-import { idInSource } from '../../backup/snapshot-id.ts';
+import { idInSource, isOwnData } from '../../backup/snapshot-id.ts';
 import type { ErrorInfo, Peer } from '../../facts.ts';
 import { decidedToCopy } from '../../lifecycle/restore-from.ts';
 import { isBoundByRollback } from '../../lifecycle/rollback.ts';
@@ -69,6 +69,11 @@ export function rebuildIsProposed({ identity: { plan, requiredSize } }: RestoreC
 function rebuildIsOutdated({ identity }: RestoreContext, { code }: ErrorInfo): boolean {
   const { isRebuild, copy } = identity.plan?.plan.snapshot ?? {};
   return (isRebuild === true || copy !== undefined) && code === 'E2D_DATA_AT_STAKE';
+}
+
+/** S28: a recovery from this node's data can never continue once its staged copy is gone. */
+export function ownDataIsGone({ identity }: RestoreContext, { code }: ErrorInfo): boolean {
+  return isOwnData(identity.plan?.plan.snapshot?.id ?? '') && code === 'E2D_SNAPSHOT_UNKNOWN';
 }
 
 /** An undo that has failed before is repeated only after a pause. */
