@@ -67,6 +67,20 @@ export const checkedWalks: Readonly<Record<string, readonly [() => ChartRun, str
     },
     'restoringFromSnapshot.withdrawing',
   ],
+  'a node has lost the data that it had committed to recover from': [
+    () => {
+      const { plan } = proposing().input('stageSnapshot');
+      const ofOwnData = { ...plan, snapshot: { ...plan.snapshot, id: 'data-of-ma' } };
+      const bound = identity('a', {
+        requiredSize: 1,
+        plan: { stage: 'committed', plan: ofOwnData },
+      });
+      return new ChartRun(settings('a', { requiredSize: 1 }))
+        .done('prepare', prepared({ identity: bound, store: 'snapshot' }))
+        .fails('stageSnapshot', 'E2D_SNAPSHOT_UNKNOWN');
+    },
+    'restoringFromSnapshot.withdrawing',
+  ],
   'the disk check after a second signal takes too long': [
     () => killedFirstLaunch().elapse('leaveDeadline'),
     'stopped',
