@@ -1,9 +1,10 @@
 import type { ClusterView } from '../context.ts';
 import { desiredStateIn } from '../desired-state.ts';
 import { isResponsibleNode, observedPause } from '../local-member/status.ts';
+import { lacksWrites } from '../member-health.ts';
 import type { MembershipChange } from './evidence.ts';
 import type { MembershipView } from './refuse-useless-removal.ts';
-import { departingMember } from './size.ts';
+import { departingMember, refuseLastIntact } from './size.ts';
 import { dueRemoval, type KeptMember, keptMember } from './suspicions.ts';
 
 type RemovalView = ClusterView<'suspicions' | 'lastChange'>;
@@ -29,8 +30,11 @@ function ownDeparture(context: RemovalView): MembershipChange | null {
   if (observation === null || observedPause(context) !== null) return null;
   const { members, statuses } = observation;
   const zones = [...peers, settings];
-  const member = departingMember({ ...identity, members, statuses, peers, places: zones });
+  const facts = { ...identity, members, statuses, peers, places: zones };
+  const member = departingMember(facts);
   if (member === undefined) return null;
+  // A refusal that lasts would also cost a snapshot at each attempt.
+  if (Object.values(statuses).some(lacksWrites) && refuseLastIntact(member, facts)) return null;
   return { kind: 'remove', memberId: member.id, ground: { kind: 'ordered' } };
 }
 

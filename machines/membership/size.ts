@@ -1,7 +1,7 @@
 import type { ClusterDesiredState } from '../desired-state.ts';
 import type { ClusterId, Member, MemberId, Peer } from '../facts.ts';
 import { mayBeMember } from '../member-hashes.ts';
-import { lacksWrites, memberProblems, problemOf } from '../member-health.ts';
+import { hasLowerRevision, memberProblems, problemOf } from '../member-health.ts';
 import {
   committedIndex,
   isNodeOfMember,
@@ -12,7 +12,7 @@ import {
   usualLagEntries,
   votersOf,
 } from '../quorum.ts';
-import { advise, takeAction } from '../remedy.ts';
+import { advise, runCommand, takeAction } from '../remedy.ts';
 import type { Refusal } from '../rules.ts';
 import type { ClusterEvidence } from './evidence.ts';
 import { followsLeader, servingVoters } from './liveness.ts';
@@ -175,12 +175,7 @@ export function departingMember(facts: ResizeFacts): Member | undefined {
   const unhealthy = votersOf(members).filter((member) => !serving.includes(member));
   if (wantedSize !== undefined && members.length > wantedSize) {
     const candidates = unhealthy.length > 0 ? unhealthy : departureOrder(facts);
-    const next = candidates.find((member) => !isKept(member, facts));
-    // S38: if all who stay have skipped writes, this member has their only copy.
-    const lacks = ({ id }: Member) => lacksWrites(facts.statuses[id]);
-    const staying = serving.filter((member) => member !== next);
-    const isNeeded = next && !lacks(next) && staying.length > 0 && staying.every(lacks);
-    return learner ?? (isNeeded ? undefined : next);
+    return learner ?? candidates.find((member) => !isKept(member, facts));
   }
   if (members.length === 1 || (learner !== undefined && !mayLeaveNow(learner, facts))) {
     return undefined;
@@ -260,7 +255,25 @@ export function refuseDeparture(member: Member, evidence: ClusterEvidence): Refu
   if (!isLocked) {
     return refused('the membership lock cannot be taken while the database is full');
   }
-  return servingVoters(evidence).includes(member) ? refuseUnseenVoter(member, evidence) : null;
+  if (!servingVoters(evidence).includes(member)) return null;
+  return refuseUnseenVoter(member, evidence) ?? refuseLastIntact(member, evidence);
+}
+
+/**
+ * S38: a cluster does not shrink to members that have all skipped writes. One probe can be wrong,
+ * which only delays the removal.
+ */
+export function refuseLastIntact(leaving: Member, facts: ResizeFacts): Refusal | null {
+  const { members, statuses, wantedSize = Infinity } = facts;
+  const own = statuses[leaving.id];
+  if (members.length <= wantedSize || own === undefined || leaving.learner) return null;
+  const staying = votersOf(members).flatMap(({ id }) => (id !== leaving.id && statuses[id]) || []);
+  if (staying.length === 0 || !staying.every((one) => hasLowerRevision(one, [own]))) return null;
+  return {
+    rule: 'S38',
+    sentence: `${memberName(leaving)} stays for now, because it may have writes that the others have skipped`,
+    ...advise(runCommand(['etcd', 'check'], { when: 'If this continues' })),
+  };
 }
 
 /**

@@ -18,12 +18,14 @@ const backupFindings = {
   unknown: 'the backup does not show yet which data is correct',
 };
 
+type WarningContext = Pick<NodeContext, 'probe' | 'observation' | 'identity'>;
+
 /**
  * Returns the warning for etcd's `corrupt` alarm, or null. etcd compares the members' data
  * periodically, but does not say which member is wrong. e2d compares all members, and an operator
  * decides.
  */
-export function corruptWarning(context: Pick<NodeContext, 'probe' | 'observation'>): string | null {
+export function corruptWarning(context: WarningContext): string | null {
   const { probe } = context;
   if (probe === null) return null;
   const { dataVerdict } = probe;
@@ -39,12 +41,16 @@ export function corruptWarning(context: Pick<NodeContext, 'probe' | 'observation
 }
 
 /** S38: this needs no backup, and no read of a database. */
-function skippedWritesWarning({ observation }: Pick<NodeContext, 'observation'>): string | null {
+function skippedWritesWarning({ observation, identity }: WarningContext): string | null {
   const lower = observation?.members.filter(({ id }) => lacksWrites(observation.statuses[id]));
-  if (!lower?.length) return null;
+  if (!observation || !lower?.length) return null;
+  const shrinking =
+    observation.members.length > (identity.wantedSize ?? Infinity)
+      ? '. The resize waits if only such members would stay. To keep others, request it again with --keep'
+      : '';
   return (
     `the revision of ${joinWithAnd(lower.map(memberName))} is lower than another member's at the ` +
-    'same Raft index, so writes may have been skipped (rule S38). Run "e2d etcd check" to see the keys'
+    `same Raft index, so writes may have been skipped (rule S38). Run "e2d etcd check" to see the keys${shrinking}`
   );
 }
 

@@ -1,9 +1,15 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Member, MemberStatus } from '../../../machines/facts.ts';
+import { ownDueRemoval } from '../../../machines/membership/due-removal.ts';
 import { servingVoters } from '../../../machines/membership/liveness.ts';
 import { refuseRestart } from '../../../machines/membership/refuse-restart.ts';
-import { departingMember, leaderIsToLeave } from '../../../machines/membership/size.ts';
+import {
+  departingMember,
+  leaderIsToLeave,
+  refuseDeparture,
+} from '../../../machines/membership/size.ts';
 import { checkQuorumMargin } from '../../../machines/preflight/quorum-margin.ts';
+import { corruptWarning } from '../../../src/cluster/local-member/corrupt-warning.ts';
 import { membersProbeEveryMs } from '../../../src/cluster/shared/probe-intervals.ts';
 import { healthOf } from '../../../src/node/reports/health.ts';
 import { statusReport } from '../../../src/node/reports/status.ts';
@@ -79,14 +85,36 @@ test('S28: if all members lack their files, each can still be replaced', () => {
   expect(leaderIsToLeave({ ...facts, ...leaving('a') })).toBe(true);
 });
 
-test('S38: shrinking keeps the only member that has not skipped writes', () => {
-  const shrinking = (ofLeader: Partial<MemberStatus>) => {
-    const seen = {
-      members: [member('a'), member('b')],
-      statuses: { ma: status('a', ofLeader), mb: status('b') },
+describe('S38: shrinking keeps the only member that has not skipped writes', () => {
+  const withLeader = (ofLeader: Partial<MemberStatus>) => ({
+    members: [member('a'), member('b')],
+    statuses: { ma: status('a', ofLeader), mb: status('b', { revision: 100 }) },
+  });
+
+  test('just before the removal, after a single probe', () => {
+    const refusal = (revision: number) => {
+      const facts = evidence({ ...withLeader({ revision }), peers, wantedSize: 1 });
+      return refuseDeparture(facts.members[1], facts);
     };
-    return departingMember({ ...evidence({ ...seen, peers }), wantedSize: 1 })?.name;
-  };
-  expect(shrinking({})).toBe('b');
-  expect(shrinking({ lowerRevisionProbes: 3 })).toBeUndefined();
+    expect(refusal(100)).toBeNull();
+    expect(refusal(90)).toMatchObject({
+      rule: 'S38',
+      command: expect.stringContaining('e2d etcd check'),
+    });
+  });
+
+  test('without further attempts, and status says why', () => {
+    const shrinking = (ofLeader: Partial<MemberStatus>) => {
+      const { context } = settledVoter().send({ type: 'gossip.changed', atMs: 0, peers }).snapshot;
+      return {
+        ...context,
+        identity: { ...context.identity, wantedSize: 1 },
+        observation: { ...context.observation, ...withLeader(ofLeader) },
+      };
+    };
+    expect(ownDueRemoval(shrinking({ revision: 100 }))).toMatchObject({ memberId: 'mb' });
+    const waiting = shrinking({ revision: 90, lowerRevisionProbes: 3 });
+    expect(ownDueRemoval(waiting)).toBeNull();
+    expect(corruptWarning(waiting)).toContain('The resize waits');
+  });
 });
