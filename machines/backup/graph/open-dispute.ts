@@ -44,11 +44,29 @@ export function openDispute(
   return { ...contradiction, since, before };
 }
 
-/** Returns the first snapshots of the histories that the backup has left again during a dispute. */
-export function leftDuring({ since }: Dispute, entries: readonly SnapshotEntry[]): E2dEntry[] {
-  const { snapshots: current } = historyOf(since, entries);
+/**
+ * Returns a snapshot of each further history in a dispute, newest first. The backup may have changed
+ * sides several times, and for `e2d backup`, each gap on one side starts another history.
+ */
+export function leftDuring({ since, before }: Dispute, entries: readonly SnapshotEntry[]) {
   const all = snapshotsOfCluster(entries, since.record.lineage);
-  return all.filter((entry) => isOpen(entry) && !current.includes(entry));
+  const contradicted = all.filter(isOpen).map(({ record }) => record.contradiction?.snapshotId);
+  const [first, last] = [all.findIndex(isOpen), all.findLastIndex(isOpen)];
+  const involved = all.filter(
+    ({ id }, at) => (at > first && at <= last) || contradicted.includes(id),
+  );
+  const seen = new Set([since, before ?? since].flatMap((entry) => idsInHistoryOf(entry, entries)));
+  const left: E2dEntry[] = [];
+  for (const entry of involved) {
+    if (seen.has(entry.id)) continue;
+    left.push(entry);
+    for (const id of idsInHistoryOf(entry, entries)) seen.add(id);
+  }
+  return left;
+}
+
+function idsInHistoryOf(entry: E2dEntry, entries: readonly SnapshotEntry[]): string[] {
+  return historyOf(entry, entries).snapshots.map(({ id }) => id);
 }
 
 /** A lineage, or the latest one of a cluster. */

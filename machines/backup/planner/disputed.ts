@@ -19,6 +19,7 @@ import { whyUnusable } from './view.ts';
 
 /** Each one can cost a listing. */
 const maxLeftHistories = 2;
+const otherData = 'data that etcd had at another time';
 
 /** S38: `latest` asks an operator while nobody knows which of two histories is the damaged one. */
 export function unlessDisputed(
@@ -33,7 +34,8 @@ export function unlessDisputed(
   const end = dispute.before && planEnd(dispute.before);
   if (end?.kind === 'unread') return end;
   const earlier = end ? endsOf(end) : [];
-  const left = leftDuring(dispute, entries).slice(0, maxLeftHistories);
+  const further = leftDuring(dispute, entries);
+  const left = further.slice(0, maxLeftHistories);
   const between: RestorePoint[] = [];
   for (const outcome of left.map((entry) => planEnd(entry))) {
     if (outcome.kind === 'unread') return outcome;
@@ -61,7 +63,8 @@ export function unlessDisputed(
   const why = [
     `the backup is disputed (S38). At ${dispute.since.takenAt}, etcd's data contradicted it, and either side may be damaged.`,
     ...describeSide("the earlier backup's data", earlier, dispute.before ? [dispute.before] : []),
-    ...describeSide('data that etcd had in between', between, left),
+    ...describeSide(otherData, between, left),
+    ...further.slice(maxLeftHistories).map(({ id }) => `${id}@latest has ${otherData}.`),
     ...describeSide("etcd's data", disputed, all.slice(0, ageOf(dispute.since) + 1)),
   ].join(' ');
   const later = [...disputed, ...between];
