@@ -149,6 +149,10 @@ const leavesOf = memoize((entries: readonly SnapshotEntry[]): readonly string[] 
 
 /** Follows the replacements that operators made of this lineage, and returns the last lineage. */
 export function successorOf(entries: readonly SnapshotEntry[], name: string): string {
+  return replacementsOf(entries, name).at(-1) ?? name;
+}
+
+function replacementsOf(entries: readonly SnapshotEntry[], name: string): readonly string[] {
   const line = new Set([name]);
   for (const earlier of line) {
     const edge = edgesTo(entries, earlier).find(
@@ -156,15 +160,14 @@ export function successorOf(entries: readonly SnapshotEntry[], name: string): st
     );
     if (edge) line.add(edge.later);
   }
-  return [...line].at(-1) ?? name;
+  return [...line];
 }
 
 /** S33: like `successorOf`, but ignores a successor on other machines, which may be a copy. */
 export function ownSuccessorOf(entries: readonly SnapshotEntry[], name: string): string {
-  const successor = successorOf(entries, name);
-  return haveOtherOwners(snapshotsOf(entries, name), snapshotsOf(entries, successor))
-    ? name
-    : successor;
+  const own = snapshotsOf(entries, name);
+  const isOwn = (later: string) => !haveOtherOwners(own, snapshotsOf(entries, later));
+  return replacementsOf(entries, name).findLast(isOwn) ?? name;
 }
 
 function supersedes(edge: Edge): boolean {

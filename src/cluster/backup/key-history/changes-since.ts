@@ -7,8 +7,8 @@ import { changesAfter, type Gap } from '../../../../machines/backup/planner/chan
 import { newestIn } from '../../../../machines/backup/planner/runs.ts';
 import {
   hasKeyFor,
+  includeLastWrites,
   lowestId,
-  minLogs,
   windowSizes,
 } from '../../../../machines/backup/planner/view.ts';
 import { isBefore, type PointInTime } from '../../../../machines/backup/point-in-time.ts';
@@ -165,7 +165,8 @@ export async function listLogsSince(
     const logs = snapshots
       .slice(startIndex)
       .flatMap(({ id }) => backup.contents.logs.get(id) ?? []);
-    if (logs.filter((log) => newestIn(log) > 0).length >= minLogs) break;
+    const used = logs.filter((log) => newestIn(log) > 0);
+    if (includeLastWrites(used.map((log) => log.start.snapshotId))) break;
   }
   return start;
 }

@@ -1,10 +1,12 @@
 import { describe, expect, test } from 'vitest';
+import { historiesIn } from '../../../../machines/backup/graph/histories.ts';
 import { highestRevision } from '../../../../machines/backup/highest-revision.ts';
 import { renderApproval } from '../../../../src/cli/restore/preview.ts';
 import {
   lastRevisionIn,
   listLatestChangeLogs,
 } from '../../../../src/cluster/backup/change-log/segments/list-change-logs.ts';
+import { listLogsSince } from '../../../../src/cluster/backup/key-history/changes-since.ts';
 import { readStoredRevisions } from '../../../../src/cluster/backup/listing/latest-logs.ts';
 import { sourceRemedies } from '../../../../src/cluster/recovery/plan-recovery.ts';
 import { findRestoreTarget } from '../../../../src/cluster/recovery/plan-restore.ts';
@@ -136,16 +138,21 @@ describe('S15: of two lineages that both continued, a recovery', () => {
 });
 
 test.each([
-  ['S15: latest follows a recovery that the node has missed', '10.0.0.1', 'elm'],
-  ['S33: latest does not follow a recovery on other machines', '10.9.0.1', 'oak'],
-])('%s', async (_, host, expected) => {
+  ['S15: latest follows a recovery that the node has missed', '10.0.0.1', null, 'elm'],
+  ['S33: latest does not follow a recovery on other machines', '10.9.0.1', null, 'oak'],
+  ['S15: latest follows a missed recovery that was later copied', '10.0.0.1', '10.9.0.1', 'elm'],
+])('%s', async (_, host, copyHost, expected) => {
   const membersAt = (at: string) => [
     { id: 'a1', name: 'n1', learner: false, peerUrls: [`http://${at}:2380`], clientUrls: [] },
   ];
   const built = new BackupFixture();
   const oak = built.snapshot(10, { lineage: 'oak', members: membersAt('10.0.0.1') });
   const parent = { lineage: 'oak', revision: 10, snapshotId: oak.id, replaces: 'oak' };
-  built.snapshot(100, { lineage: 'elm', members: membersAt(host), parent });
+  const elm = built.snapshot(100, { lineage: 'elm', members: membersAt(host), parent });
+  if (copyHost !== null) {
+    const ofCopy = { lineage: 'elm', revision: 100, snapshotId: elm.id, replaces: 'elm' };
+    built.snapshot(200, { lineage: 'fir', members: membersAt(copyHost), parent: ofCopy });
+  }
   const node = { report: reportOf('oak'), mode: 'approve', askPosition: async () => null } as const;
   const { entry } = await findRestoreTarget({ kind: 'latest' }, await built.reader(), node);
   expect(entry).toMatchObject({ record: { lineage: expected } });
@@ -161,4 +168,8 @@ test('S1: every reader finds the change log that ran when another node took over
   const logs = await listLatestChangeLogs(built.objects, [third, second, first], { signal });
   expect(lastRevisionIn([...logs.values()].flat())).toBe(50);
   expect(highestRevision(await readStoredRevisions(await built.reader()))).toBe(50);
+  const backup = await built.reader();
+  const [history] = historiesIn(backup.listing.entries);
+  await listLogsSince({ kind: 'revision', revision: 46 }, history, backup);
+  expect([...backup.contents.logs.keys()]).toContain(first.id);
 });
