@@ -1,5 +1,5 @@
 import { changeLogIsEnabled } from '../../backup/change-log.ts';
-import { idInSource, isOwnData } from '../../backup/snapshot-id.ts';
+import { idInSource } from '../../backup/snapshot-id.ts';
 import type { ErrorInfo, Peer } from '../../facts.ts';
 import { decidedToCopy } from '../../lifecycle/restore-from.ts';
 import { isBoundByRollback } from '../../lifecycle/rollback.ts';
@@ -72,8 +72,8 @@ function rebuildIsOutdated({ identity }: RestoreContext, { code }: ErrorInfo): b
 }
 
 /** S28: a recovery from this node's data can never continue once its staged copy is gone. */
-export function ownDataIsGone({ identity }: RestoreContext, { code }: ErrorInfo): boolean {
-  return isOwnData(identity.plan?.plan.snapshot?.id ?? '') && code === 'E2D_SNAPSHOT_UNKNOWN';
+export function ownDataIsGone(_: RestoreContext, { code }: ErrorInfo): boolean {
+  return code === 'E2D_RESTORE_COPY_GONE';
 }
 
 /** An undo that has failed before is repeated only after a pause. */

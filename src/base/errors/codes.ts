@@ -321,6 +321,11 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
     sentence: 'Replacing the inconsistent member now would put the other members at risk.',
     remedy: 'Fix the reported problem and run the command again.',
   },
+  E2D_RESTORE_COPY_GONE: {
+    exit: 1,
+    sentence: "A recovery ended, because the copy of the node's data that it needs is gone.",
+    remedy: 'Run "e2d status", which names the next step.',
+  },
   E2D_RESTORE_FAILED: {
     exit: 1,
     sentence: say`A snapshot could not be restored or verified on this ${machine}. It may still be intact.`,

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { option } from '../../../machines/advice/wording.ts';
-import { idInSource, isOwnData } from '../../../machines/backup/snapshot-id.ts';
+import { idInSource } from '../../../machines/backup/snapshot-id.ts';
 import type { DataOwner, HostCheck } from '../../../machines/disk-facts.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
 import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
@@ -18,6 +18,7 @@ import type { DiskHost } from '../disk/host.ts';
 import type { EtcdSelector } from '../local-member/etcd-selector.ts';
 import type { CopySource } from './copy-source.ts';
 import type { ChosenSnapshot, RestoreHost, SnapshotChoiceRequest } from './host.ts';
+import { refuseFetchOfOwnData } from './own-data-gone.ts';
 import type { Installed, ReceiptManager } from './receipt-manager.ts';
 import { peerProbeOf } from './restore-peers.ts';
 import type { RestoreStaging } from './staging.ts';
@@ -133,11 +134,7 @@ async function stage(
   const { id = '', sha256 = '' } = plan.snapshot ?? {};
   if (idInSource(id) !== null) await requireSource(deps).fetch(plan, { staging, signal });
   else if (!(await staging.hasContent(sha256))) {
-    if (isOwnData(id)) {
-      throw new E2dError("The copy of this node's data that the recovery needs is gone.", {
-        code: 'E2D_SNAPSHOT_UNKNOWN',
-      });
-    }
+    refuseFetchOfOwnData(plan);
     const { fetchPlanned } = await import('./choose-snapshot.ts');
     await fetchPlanned(plan, {
       staging,

@@ -37,6 +37,7 @@ import type { CertificateManager } from '../../cluster/certificates/host.ts';
 import type { FoundEtcd } from '../../cluster/local-member/host.ts';
 import type { UngossipedEtcdStore } from '../../cluster/peers/host.ts';
 import type { ChosenSnapshot, SnapshotChoiceRequest } from '../../cluster/restore/host.ts';
+import { refuseFetchOfOwnData } from '../../cluster/restore/own-data-gone.ts';
 import type { Host } from '../../node/host.ts';
 import { SimulatedCertificates } from './certificates/simulated-certificates.ts';
 import { endOfLog } from './etcd/log-end.ts';
@@ -241,6 +242,7 @@ export class SimulatedHost implements Host {
     const sha256 = plan.snapshot?.sha256 ?? '';
     if (await this.hasStaged(plan)) return;
     if (!(await this.#read(({ disk }) => disk.fetched.has(sha256)))) {
+      refuseFetchOfOwnData(plan);
       const keyspace = await fetchPlanned(plan, this.#restoreContext(signal));
       await this.#write(({ disk }) => disk.fetched.set(sha256, keyspace));
     }

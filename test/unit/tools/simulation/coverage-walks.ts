@@ -77,7 +77,7 @@ export const checkedWalks: Readonly<Record<string, readonly [() => ChartRun, str
       });
       return new ChartRun(settings('a', { requiredSize: 1 }))
         .done('prepare', prepared({ identity: bound, store: 'snapshot' }))
-        .fails('stageSnapshot', 'E2D_SNAPSHOT_UNKNOWN');
+        .fails('stageSnapshot', 'E2D_RESTORE_COPY_GONE');
     },
     'restoringFromSnapshot.withdrawing',
   ],
