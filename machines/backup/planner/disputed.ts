@@ -64,7 +64,7 @@ export function unlessDisputed(
     `the backup is disputed (S38). At ${dispute.since.takenAt}, etcd's data contradicted it, and either side may be damaged.`,
     ...describeSide("the earlier backup's data", earlier, dispute.before ? [dispute.before] : []),
     ...describeSide(otherData, between, left),
-    ...further.slice(maxLeftHistories).map(({ id }) => `${id}@latest has ${otherData}.`),
+    ...describeOlder(further.slice(maxLeftHistories)),
     ...describeSide("etcd's data", disputed, all.slice(0, ageOf(dispute.since) + 1)),
   ].join(' ');
   const later = [...disputed, ...between];
@@ -74,6 +74,12 @@ export function unlessDisputed(
     { point: 'the latest revision', why },
     points.length > 0 ? points : current,
   );
+}
+
+function describeOlder([next, ...rest]: readonly E2dEntry[]): string[] {
+  if (next === undefined) return [];
+  const more = rest.length > 0 ? ['"e2d snapshot list --ranges" shows still older data.'] : [];
+  return [`${next.id}@latest has ${otherData}.`, ...more];
 }
 
 /** S38: a time, a revision or an ID can select the disputed history without the operator knowing. */
