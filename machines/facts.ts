@@ -43,7 +43,7 @@ export interface MemberStatus {
   readonly stalledMs?: number;
   /** Added by e2d: how long it was seen to have committed writes without applying any. */
   readonly unappliedMs?: number;
-  /** Added by e2d: in how many probes in a row it lacked more revisions than its lag explains. */
+  /** Added by e2d: in how many recent probes it lacked more revisions than its lag explains. */
   readonly lowerRevisionProbes?: number;
   /** Added by e2d, from the member's node. */
   readonly lacksFiles?: true;

@@ -1,7 +1,7 @@
 import type { ClusterDesiredState } from '../desired-state.ts';
-import type { ClusterId, Member, MemberId, Peer } from '../facts.ts';
+import type { ClusterId, Member, MemberId, MemberStatus, Peer } from '../facts.ts';
 import { mayBeMember } from '../member-hashes.ts';
-import { hasLowerRevision, memberProblems, problemOf } from '../member-health.ts';
+import { hasLowerRevision, lacksWrites, memberProblems, problemOf } from '../member-health.ts';
 import {
   committedIndex,
   isNodeOfMember,
@@ -260,15 +260,16 @@ export function refuseDeparture(member: Member, evidence: ClusterEvidence): Refu
 }
 
 /**
- * S38: a cluster does not shrink to members that have all skipped writes. One probe can be wrong,
- * which only delays the removal.
+ * S38: a cluster does not shrink to members that have all skipped writes. Under the lock, one probe
+ * decides that. It can be wrong, which only delays the removal.
  */
 export function refuseLastIntact(leaving: Member, facts: ResizeFacts): Refusal | null {
   const { members, statuses, wantedSize = Infinity } = facts;
   const own = statuses[leaving.id];
-  if (members.length <= wantedSize || own === undefined || leaving.learner) return null;
+  if (members.length <= wantedSize || leaving.learner || lacksWrites(own)) return null;
+  const lacks = (one: MemberStatus) => lacksWrites(one) || hasLowerRevision(one, own ? [own] : []);
   const staying = votersOf(members).flatMap(({ id }) => (id !== leaving.id && statuses[id]) || []);
-  if (staying.length === 0 || !staying.every((one) => hasLowerRevision(one, [own]))) return null;
+  if (staying.length === 0 || !staying.every(lacks)) return null;
   return {
     rule: 'S38',
     sentence: `${memberName(leaving)} stays for now, because it may have writes that the others have skipped`,

@@ -44,13 +44,14 @@ export function corruptWarning(context: WarningContext): string | null {
 function skippedWritesWarning({ observation, identity }: WarningContext): string | null {
   const lower = observation?.members.filter(({ id }) => lacksWrites(observation.statuses[id]));
   if (!observation || !lower?.length) return null;
-  const shrinking =
-    observation.members.length > (identity.wantedSize ?? Infinity)
-      ? '. The resize waits if only such members would stay. To keep others, request it again with --keep'
-      : '';
+  const names = joinWithAnd(lower.map(memberName));
+  const isShrinking = observation.members.length > (identity.wantedSize ?? Infinity);
+  const wait = isShrinking
+    ? `. The resize waits if only ${names} would stay. To choose who stays, repeat "e2d cluster set --size ${identity.wantedSize}" with --keep`
+    : '';
   return (
-    `the revision of ${joinWithAnd(lower.map(memberName))} is lower than another member's at the ` +
-    `same Raft index, so writes may have been skipped (rule S38). Run "e2d etcd check" to see the keys${shrinking}`
+    `the revision of ${names} is lower than another member's at the ` +
+    `same Raft index, so writes may have been skipped (rule S38). Run "e2d etcd check" to see the keys${wait}`
   );
 }
 

@@ -115,6 +115,8 @@ describe('S38: shrinking keeps the only member that has not skipped writes', () 
     expect(ownDueRemoval(shrinking({ revision: 100 }))).toMatchObject({ memberId: 'mb' });
     const waiting = shrinking({ revision: 90, lowerRevisionProbes: 3 });
     expect(ownDueRemoval(waiting)).toBeNull();
-    expect(corruptWarning(waiting)).toContain('The resize waits');
+    expect(corruptWarning(waiting)).toContain('The resize waits if only a would stay');
+    // A probe that cannot tell keeps the mark of the earlier ones.
+    expect(ownDueRemoval(shrinking({ revision: 100, lowerRevisionProbes: 3 }))).toBeNull();
   });
 });

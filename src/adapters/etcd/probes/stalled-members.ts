@@ -1,10 +1,11 @@
 /** Measures stalls: across repeated probes for status, and at once before a stop. */
-import type { MemberStatus } from '../../../../machines/facts.ts';
+import type { MemberId, MemberStatus } from '../../../../machines/facts.ts';
 import {
   catchUpMs,
   hasLowerRevision,
   hasUnappliedWrites,
   lacksEntries,
+  lacksWrites,
   lowerRevisionProbes,
   type Statuses,
 } from '../../../../machines/member-health.ts';
@@ -19,6 +20,7 @@ const maxCountedGapMs = 2_000;
 export function stallTracker(): (statuses: Statuses, atMs: number) => Statuses {
   let last: Statuses = {};
   let lastAtMs = 0;
+  const withSkippedWrites = skippedWritesMemory();
   return (statuses, atMs) => {
     const gapMs = Math.min(atMs - lastAtMs, maxCountedGapMs);
     const tracked = { ...statuses };
@@ -36,9 +38,41 @@ export function stallTracker(): (statuses: Statuses, atMs: number) => Statuses {
         ...(isLower && { lowerRevisionProbes: probes }),
       };
     }
-    [last, lastAtMs] = [tracked, atMs];
-    return tracked;
+    [last, lastAtMs] = [withSkippedWrites(tracked, atMs), atMs];
+    return last;
   };
+}
+
+/** How long a member still counts as having skipped writes while no probe can tell. */
+const skippedWritesMemoryMs = 20_000;
+
+/**
+ * S38: a write in flight or a missing answer hides a lower revision from one probe. The finding
+ * therefore stays until the member is level with the one that had more, or the time is over.
+ */
+function skippedWritesMemory(): (statuses: Statuses, atMs: number) => Statuses {
+  const found = new Map<MemberId, { readonly ahead: MemberStatus; readonly atMs: number }>();
+  return (statuses, atMs) => {
+    const all = Object.values(statuses);
+    for (const status of all.filter(lacksWrites)) {
+      const ahead = all.find((other) => hasLowerRevision(status, [other]));
+      if (ahead) found.set(status.memberId, { ahead, atMs });
+    }
+    const marked = { ...statuses };
+    for (const [id, { ahead, atMs: foundAtMs }] of found) {
+      const [status, other] = [statuses[id], statuses[ahead.memberId]];
+      const isOver =
+        atMs - foundAtMs > skippedWritesMemoryMs ||
+        (status && (status.clusterId !== ahead.clusterId || (other && isLevel(status, other))));
+      if (isOver) found.delete(id);
+      else if (status) marked[id] = { ...status, lowerRevisionProbes };
+    }
+    return marked;
+  };
+}
+
+function isLevel(status: MemberStatus, other: MemberStatus): boolean {
+  return status.revision >= other.revision && status.raftAppliedIndex <= other.raftAppliedIndex;
 }
 
 /**

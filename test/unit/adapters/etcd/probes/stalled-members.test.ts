@@ -69,3 +69,15 @@ test.each([
   expect(lacksWrites(probe()['ma'])).toBe(false);
   expect(lacksWrites(probe({ ...ma, memberId: 'mb' })['mb'])).toBe(false);
 });
+
+test('S38: a probe that cannot tell does not hide skipped writes', () => {
+  const track = stallTracker();
+  const ma = status('a', { raftIndex: 200, raftAppliedIndex: 200, revision: 99 });
+  const mb = status('b', { raftIndex: 200, raftAppliedIndex: 200, revision: 100 });
+  const isNamed = (statuses, atMs = 0) => lacksWrites(track(statuses, atMs)['ma']);
+  expect([1, 2, 3, 4].map(() => isNamed({ ma, mb })).at(-1)).toBe(true);
+  expect(isNamed({ ma, mb: { ...mb, raftIndex: 201 } })).toBe(true);
+  expect(isNamed({ mb })).toBe(false);
+  expect(isNamed({ ma }, 20_000)).toBe(true);
+  expect(isNamed({ ma }, 21_000)).toBe(false);
+});
