@@ -47,7 +47,7 @@ function skippedWritesWarning({ observation, identity }: WarningContext): string
   const names = joinWithAnd(lower.map(memberName));
   const isShrinking = observation.members.length > (identity.wantedSize ?? Infinity);
   const wait = isShrinking
-    ? `. The resize waits if only ${names} would stay. To choose who stays, repeat "e2d cluster set --size ${identity.wantedSize}" with --keep`
+    ? `. The resize waits if only ${names} would stay. To choose who stays, repeat ${quotedCommand('cluster', 'set', '--size', String(identity.wantedSize))} with --keep`
     : '';
   return (
     `the revision of ${names} is lower than another member's at the ` +
