@@ -155,6 +155,8 @@ export class SnapshotTaker {
     const run = reader.runOf(request.endpoint);
     const { abandonedId } = changes;
     const taking = { ...request, seen: listing, abandonedId, clock, run, onProblem, signal };
+    // S38: a joining node cannot tell whether that etcd has restarted. Its own node reports a revert.
+    const isOfOtherNode = run === null && request.trigger === 'before-change';
     const hasRunningLog =
       request.trigger === 'interval' && request.replaces === undefined && changes.isStoringWrites;
     const onScanned = (keys: KeyDigests, from: number) => reader.keep(run, keys, from);
@@ -166,6 +168,7 @@ export class SnapshotTaker {
             ...extra,
             arbiter: this.#deps.arbiter,
             hasRunningLog,
+            ...(isOfOtherNode && { isRevertRuledOut: true }),
             hasNewDamage: this.#deps.arbiter.verdicts
               .damagedAmong(status.clusterId, members)
               .some(({ id }) => this.#damagedBefore?.includes(id) === false),
