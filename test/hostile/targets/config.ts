@@ -1,4 +1,4 @@
-import { parse } from 'yaml';
+import { isScalar, parse, parseDocument } from 'yaml';
 import type { HostEnvironment } from '../../../src/base/config/host-environment.ts';
 import { loadConfig } from '../../../src/base/config/load-config.ts';
 import { optionNames, options, variableOf } from '../../../src/base/config/options.ts';
@@ -86,13 +86,44 @@ function withoutSecretInOtherOptions(text: string): string | null {
   return cleanedText === JSON.stringify(given) ? null : cleanedText;
 }
 
+/** An error rightly quotes such an option's value. The file is then checked with another value. */
+async function loadFile(text: string): Promise<void> {
+  const loadText = (one: string) => load(['--config', '/etc/e2d.yaml'], {}, one);
+  try {
+    await loadText(text);
+  } catch (error) {
+    if (String(error).includes(secret)) return loadText(withOtherPlainValues(text));
+    throw error;
+  }
+}
+
+/**
+ * Replaces the secret in one-line values of known options that are not secret. It stays after a
+ * syntax error, under a misspelled name and in a line that is indented too far.
+ */
+function withOtherPlainValues(text: string): string {
+  const document = parseDocument(text);
+  if (document.errors.length > 0) return text;
+  let result = text;
+  for (const name of optionNames.filter((one) => !secretOptions.includes(one))) {
+    const node = document.get(name, true);
+    if (!isScalar(node) || !node.range) continue;
+    const [start, end] = node.range;
+    const value = text.slice(start, end);
+    if (value.includes('\n') || secretOptions.some((one) => value.includes(one))) continue;
+    const other = value.replaceAll(secret, 'x'.repeat(secret.length));
+    result = result.slice(0, start) + other + result.slice(end);
+  }
+  return result;
+}
+
 const files: Target = {
   name: 'configuration files',
   corpus: [file, aliasBomb, jsonFile],
   words,
   secrets: [secret],
   maxMs: 1000,
-  feed: (input) => load(['--config', '/etc/e2d.yaml'], {}, Buffer.from(input).toString('utf8')),
+  feed: (input) => loadFile(Buffer.from(input).toString('utf8')),
 };
 
 /** Values that every kind of option must handle. */
