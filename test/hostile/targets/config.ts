@@ -1,4 +1,4 @@
-import { isScalar, parse, parseDocument } from 'yaml';
+import { isScalar, isSeq, parse, parseDocument } from 'yaml';
 import type { HostEnvironment } from '../../../src/base/config/host-environment.ts';
 import { loadConfig } from '../../../src/base/config/load-config.ts';
 import { optionNames, options, variableOf } from '../../../src/base/config/options.ts';
@@ -105,8 +105,11 @@ function withOtherPlainValues(text: string): string {
   const document = parseDocument(text);
   if (document.errors.length > 0) return text;
   let result = text;
-  for (const name of optionNames.filter((one) => !secretOptions.includes(one))) {
-    const node = document.get(name, true);
+  const nodes = optionNames
+    .filter((name) => !secretOptions.includes(name))
+    .map((name) => document.get(name, true))
+    .flatMap((node) => (isSeq(node) ? node.items : [node]));
+  for (const node of nodes) {
     if (!isScalar(node) || !node.range) continue;
     const [start, end] = node.range;
     const value = text.slice(start, end);
