@@ -1,5 +1,5 @@
 /** Measures stalls: across repeated probes for status, and at once before a stop. */
-import type { MemberId, MemberStatus } from '../../../../machines/facts.ts';
+import type { ClusterId, MemberId, MemberStatus } from '../../../../machines/facts.ts';
 import {
   catchUpMs,
   hasLowerRevision,
@@ -47,32 +47,26 @@ export function stallTracker(): (statuses: Statuses, atMs: number) => Statuses {
 const skippedWritesMemoryMs = 20_000;
 
 /**
- * S38: a write in flight or a missing answer hides a lower revision from one probe. The finding
- * therefore stays until the member is level with the one that had more, or the time is over.
+ * S38: a write in flight or a missing answer hides a lower revision from one probe, and can even
+ * make the members look level. The finding therefore stays until the time is over.
  */
 function skippedWritesMemory(): (statuses: Statuses, atMs: number) => Statuses {
-  const found = new Map<MemberId, { readonly ahead: MemberStatus; readonly atMs: number }>();
+  const found = new Map<MemberId, { readonly clusterId: ClusterId; readonly atMs: number }>();
   return (statuses, atMs) => {
     const all = Object.values(statuses);
-    for (const status of all.filter(lacksWrites)) {
-      const ahead = all.find((other) => hasLowerRevision(status, [other]));
-      if (ahead) found.set(status.memberId, { ahead, atMs });
+    for (const status of all.filter((one) => lacksWrites(one) && hasLowerRevision(one, all))) {
+      found.set(status.memberId, { clusterId: status.clusterId, atMs });
     }
     const marked = { ...statuses };
-    for (const [id, { ahead, atMs: foundAtMs }] of found) {
-      const [status, other] = [statuses[id], statuses[ahead.memberId]];
+    for (const [id, { clusterId, atMs: foundAtMs }] of found) {
+      const status = statuses[id];
       const isOver =
-        atMs - foundAtMs > skippedWritesMemoryMs ||
-        (status && (status.clusterId !== ahead.clusterId || (other && isLevel(status, other))));
+        atMs - foundAtMs > skippedWritesMemoryMs || (status && status.clusterId !== clusterId);
       if (isOver) found.delete(id);
       else if (status) marked[id] = { ...status, lowerRevisionProbes };
     }
     return marked;
   };
-}
-
-function isLevel(status: MemberStatus, other: MemberStatus): boolean {
-  return status.revision >= other.revision && status.raftAppliedIndex <= other.raftAppliedIndex;
 }
 
 /**

@@ -67,7 +67,9 @@ test.each([
   const named = [probe(), probe(), probe(), probe()].map((seen) => lacksWrites(seen['mb']));
   expect(named).toEqual([false, false, false, isNamed]);
   expect(lacksWrites(probe()['ma'])).toBe(false);
-  expect(lacksWrites(probe({ ...ma, memberId: 'mb' })['mb'])).toBe(false);
+  const level = { ma, mb: { ...ma, memberId: 'mb' } };
+  expect(lacksWrites(track(level, 0)['mb'])).toBe(isNamed);
+  expect(lacksWrites(track(level, 21_000)['mb'])).toBe(false);
 });
 
 test('S38: a probe that cannot tell does not hide skipped writes', () => {
@@ -77,6 +79,8 @@ test('S38: a probe that cannot tell does not hide skipped writes', () => {
   const isNamed = (statuses, atMs = 0) => lacksWrites(track(statuses, atMs)['ma']);
   expect([1, 2, 3, 4].map(() => isNamed({ ma, mb })).at(-1)).toBe(true);
   expect(isNamed({ ma, mb: { ...mb, raftIndex: 201 } })).toBe(true);
+  // It has the revision of entry 201, but does not report that entry as applied yet.
+  expect(isNamed({ ma: { ...ma, raftIndex: 201, revision: 100 }, mb })).toBe(true);
   expect(isNamed({ mb })).toBe(false);
   expect(isNamed({ ma }, 20_000)).toBe(true);
   expect(isNamed({ ma }, 21_000)).toBe(false);
