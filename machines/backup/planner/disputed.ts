@@ -78,7 +78,7 @@ export function unlessDisputed(
 
 function describeOlder([next, ...rest]: readonly E2dEntry[]): string[] {
   if (next === undefined) return [];
-  const more = rest.length > 0 ? ['"e2d snapshot list --ranges" shows still older data.'] : [];
+  const more = rest.length > 0 ? ['"e2d snapshot list --ranges" lists the older histories.'] : [];
   return [`${next.id}@latest has ${otherData}.`, ...more];
 }
 
