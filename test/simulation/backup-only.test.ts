@@ -400,3 +400,37 @@ test('S40: the checker knows the keys that were backed up since its last check',
   };
   expect((await runBackupScenario(scenario)).violations).toEqual([]);
 });
+
+test('S40: an export from before an earlier bump may be reported as a loss', async () => {
+  const { violations } = await runBackupScenario({
+    seed: 32295950,
+    backup: {
+      size: 3,
+      endpoints: 'all',
+      delayMs: 3000,
+      snapshotEveryMs: 90000,
+      verifyIntervalMs: 60000,
+      keepMs: 3600000,
+      keepCount: 2,
+      workload: 'mixed',
+      scanMs: 20,
+    },
+    faults: [
+      {
+        kind: 'restored-with-bump',
+        atMs: 102398,
+        forMs: 16756,
+        machines: [2, 0],
+        strength: 0.052685879869386554,
+      },
+      {
+        kind: 'restored-with-bump',
+        atMs: 148274,
+        forMs: 1598,
+        machines: [0],
+        strength: 0.9927351768128574,
+      },
+    ],
+  });
+  expect(violations).toEqual([]);
+});

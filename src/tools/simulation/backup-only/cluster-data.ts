@@ -62,6 +62,10 @@ export function bumpedData(data: ClusterData, token: string): ClusterData {
   return withCommands(emptyData(data.hosts, token), [restored]);
 }
 
+export function revisionOf(data: ClusterData): number {
+  return keyspaceOnDisk(dataDirOf(data, '')).revision;
+}
+
 export function dataDirOf({ clusterId, term, log }: ClusterData, memberId: string): DataDir {
   const entries = log.map((entry) => ({ ...entry, proposalId: null }));
   return { memberId, clusterId, term, votedFor: null, log: entries, commit: log.length };

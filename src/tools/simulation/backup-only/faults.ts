@@ -8,6 +8,7 @@ import {
   earlierData,
   emptyData,
   restoredData,
+  revisionOf,
   withCommands,
 } from './cluster-data.ts';
 import { damageFaults } from './damage-faults.ts';
@@ -32,7 +33,13 @@ function replacing(
   return ({ original: site }, drawn) => {
     if (site.cluster.isStopped) return null;
     site.cluster.stop();
-    return () => site.replaceCluster(dataOf(site.cluster.data, drawn, site), origin);
+    return () => {
+      const before = site.cluster.data;
+      const data = dataOf(before, drawn, site);
+      // An export from before an earlier bump stays behind the backup, and may have none of its keys.
+      const isBehind = origin === 'bumped export' && revisionOf(data) <= revisionOf(before);
+      site.replaceCluster(data, isBehind ? 'earlier data' : origin);
+    };
   };
 }
 
