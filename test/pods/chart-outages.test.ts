@@ -18,9 +18,9 @@ const follow = (section: string, replacements: Record<string, string>) =>
 const podNamed = async (name: string) => (await release.pods()).find((pod) => pod.name === name);
 const memberIdOf = async (pod: string) => (await release.status(pod)).etcd.memberId;
 
-function statusSays(pattern: RegExp): Promise<string> {
+function statusSays(pattern: RegExp, pod = 'e2d-0'): Promise<string> {
   return release.namespace.waitUntil(`status says ${pattern}`, async () => {
-    const { stdout, stderr } = await release.namespace.tryExec('e2d-0', 'e2d', 'status');
+    const { stdout, stderr } = await release.namespace.tryExec(pod, 'e2d', 'status');
     if (!pattern.test(stdout)) throw new Error(stdout + stderr);
     return stdout;
   });
@@ -71,8 +71,15 @@ test('full volumes are enlarged, and later upgrades work', async () => {
   for (const volume of volumes) await volume.fill();
   const grow = 'for n in 1 2 3; do head -c 1M /dev/urandom | etcdctl put /large/$n || break; done';
   await namespace.tryExec('e2d-0', 'bash', '-c', grow);
-  await statusSays(/no space left on device.*enlarge the claim data-e2d-0 \(docs\/helm\/full-/s);
-  await statusSays(/Local etcd: down/);
+  // Once two members have crashed, the third commits nothing more, and may keep running.
+  const name = await namespace.waitUntil('status shows an etcd as down', async () => {
+    for (const pod of before) {
+      const { stdout } = await namespace.tryExec(pod.name, 'e2d', 'status');
+      if (stdout.includes('Local etcd: down')) return pod.name;
+    }
+  });
+  const advice = `no space left on device.*enlarge the claim data-${name} \\(docs/helm/full-`;
+  await statusSays(new RegExp(advice, 's'), name);
 
   await follow('full-volume.md: Enlarge the claims', { SIZE: '1Gi' });
   for (const volume of volumes) await volume.expand();
