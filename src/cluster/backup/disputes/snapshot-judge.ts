@@ -94,11 +94,19 @@ export async function judgeSnapshot(
   if (snapshotId === undefined) return { ...doubt, hasRival: typeof second === 'object' };
   if (typeof second === 'object')
     return { contradiction: { ...second, isRevert: judged?.isRevert ?? false, snapshotId } };
-  // A member that was newly found to differ may have supplied the other branch, without a revert.
-  if (end && !judged && !open && snapshotCase.hasForked && snapshotCase.hasNewDamage)
+  if (end && !judged && !open && snapshotCase.hasForked && damageExplainsFork(snapshotCase))
     return { ...doubt, contradiction: { ...followedDamage, snapshotId } };
   if (!judged || (judged.isRevert && !judged.isDisputed)) return doubt;
   return { ...doubt, contradiction: { ...judged, snapshotId } };
+}
+
+/**
+ * The other branch may come from a member that was newly found to differ, or from a snapshot that
+ * nothing has confirmed. Every member can store one of those before it sees the others.
+ */
+function damageExplainsFork({ hasNewDamage, isRevertRuledOut, history }: SnapshotCase): boolean {
+  const concurrent = history.slice(0, history[0]?.members.length);
+  return hasNewDamage || (isRevertRuledOut && concurrent.some((one) => one.isUnconfirmed));
 }
 
 /** A second `e2d backup` may have read an intact member since. It may also back up a clone. */

@@ -6,14 +6,14 @@ const newest = taken(0, 'oak', 100);
 const dispute = { hasMajority: false, isDisputed: true };
 
 /** The snapshot has the digest of the stored end, but a second member has other keys. */
-function judged(hasForked: boolean) {
+function judged(hasForked: boolean, second = dispute, more = {}) {
   const end = { verified: { revision: 100, digest: 'd100' }, point: { revision: 100 } };
   const keys = { first: 100, revision: 120, at: (revision) => `d${revision}` };
-  const arbiter = { heard: () => null, confirm: async () => dispute, noteRead: async () => {} };
+  const arbiter = { heard: () => null, confirm: async () => second, noteRead: async () => {} };
   const stored = { entries: [], history: [newest], isRevertRuledOut: true, hasForked };
   return judgeSnapshot(
     { keys, sizeBytes: 1, position: { ...newest, revision: 120 }, end },
-    { ...stored, member: { endpoint: {}, arbiter } },
+    { ...stored, ...more, member: { endpoint: {}, arbiter } },
   );
 }
 
@@ -25,4 +25,16 @@ test('S38: a second member must confirm the snapshot after a fork', async () => 
   expect(await judged(true)).toEqual({
     contradiction: { ...dispute, isRevert: false, snapshotId: newest.id },
   });
+});
+
+test('S38: a fork from a recent unconfirmed snapshot is not reported as a revert', async () => {
+  const latest = { ...newest, members: [{}, {}, {}] };
+  const doubted = { ...latest, isUnconfirmed: true };
+  const verdict = (history, isRevertRuledOut = true) =>
+    judged(true, 'confirmed', { history, isRevertRuledOut });
+  expect(await verdict([latest, latest, doubted])).toMatchObject({
+    contradiction: { isRevert: false, isDisputed: false },
+  });
+  expect(await verdict([latest, latest, doubted], false)).toEqual({});
+  expect(await verdict([latest, latest, latest, doubted])).toEqual({});
 });
