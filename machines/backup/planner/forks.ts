@@ -14,6 +14,9 @@ export interface Answer {
   readonly outcome: RestorePlan | Refusal;
 }
 
+export const forkWarning =
+  'The backup has forked, and this point lacks the writes of the other history.';
+
 interface Question {
   /** The requested point, for a message. */
   readonly point: string;
@@ -48,10 +51,7 @@ export function chooseBranch(
   const others = all
     .filter((answer) => !meant.includes(answer))
     .flatMap(({ branch }) => endOf(branch, requester));
-  const warnings = others.map(
-    (path) =>
-      `The backup has forked, and this point lacks the writes of the other history. ${describe(path)}`,
-  );
+  const warnings = others.map((path) => `${forkWarning} ${describe(path)}`);
   return {
     ...outcome,
     ...own.map(pointOf)[0],

@@ -1,4 +1,5 @@
 import { undoneBy } from '../../../../machines/backup/graph/rollbacks.ts';
+import { forkWarning } from '../../../../machines/backup/planner/forks.ts';
 import type { OperatorRestoreRequest } from '../../../../machines/facts.ts';
 import type { RankedSource, SurvivorStatus } from '../../../../machines/recovery/rank-sources.ts';
 import type { Remedy } from '../../../../machines/remedy.ts';
@@ -171,7 +172,8 @@ async function restore({ machine, report }: Node, argument: string): Promise<Req
   const { order, leftBehind } = planRestoreRequest(target);
   const { entry, givenUp = [] } = target;
   const record = entry.kind === 'e2d' ? entry.record : null;
-  if (undoneBy(target.warnings) !== null || givesUpOtherHistory(record, givenUp))
+  const isForked = target.warnings.some((warning) => warning.startsWith(forkWarning));
+  if (isForked || undoneBy(target.warnings) !== null || givesUpOtherHistory(record, givenUp))
     return { order, loss: allRevisions };
   const to = givenUp[0]?.revision ?? null;
   const named = record === null || to === null ? null : { from: record.revision + 1, to };
