@@ -59,7 +59,8 @@ describe('a live node that is starting etcd', () => {
     const page = await open();
     await nodeAt(0).fallSilent();
     await page.getByText('Unreachable', { exact: true }).waitFor();
-    expect(await text('problem')).toMatch(/the control socket \S+ does not exist/);
+    // A request that was under way fails for another reason.
+    await expect.poll(() => text('problem')).toMatch(/the control socket \S+ does not exist/);
     expect(await page.locator('#glance').getAttribute('data-health')).toBe('unknown');
     expect(await text('glance')).toMatch(/This node is unreachable\. Last report: [\d:.]+/);
     await nodeAt(0).answer();
