@@ -84,8 +84,11 @@ export function standingOf(entries: readonly SnapshotEntry[], name: LineageOrClu
   const open = openDispute(entries, lineage);
   const voters = votersOf(open?.since.record.members ?? []).map(({ id }) => id);
   const [newest] = snapshotsOf(entries, lineage);
-  const isUnconfirmed = newest?.record.isUnconfirmed === true && !newest.isSettled;
-  return { dispute: open && { ...open, voters }, isUnconfirmed };
+  return { dispute: open && { ...open, voters }, isUnconfirmed: isStillUnconfirmed(newest) };
+}
+
+export function isStillUnconfirmed(entry: E2dEntry | undefined): boolean {
+  return entry?.record.isUnconfirmed === true && !entry.isSettled;
 }
 
 /** S38: returns the snapshots that retention keeps for a dispute, each with the reason. */

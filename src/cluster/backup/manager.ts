@@ -141,7 +141,7 @@ export class StoreManager implements SnapshotManager {
     this.#waits = new StoreWaits(deps.clock);
     const parts = { memory, changes, reader, arbiter, progress: this.#progress };
     this.#taker = new SnapshotTaker({ ...deps, ...parts, open, compare, onTaken });
-    const forks = new ForkWatch({ ...deps, onFork: (id) => changes.noteFork(id) });
+    const forks = new ForkWatch({ ...deps, onFork: (...fork) => changes.noteFork(...fork) });
     this.#continuity = new ContinuityWatch(
       deps.clock,
       () => changes.followedId,

@@ -72,6 +72,8 @@ export class ContinuousBackup {
   #storingLast: Promise<unknown> = Promise.resolve();
   #newest: KnownSnapshot | null = null;
   #abandonedId: string | null = null;
+  /** The followed snapshot when a listing last showed a fork with an unconfirmed branch. */
+  #unconfirmedForkId: string | null = null;
   /** The snapshots that the previous change log may not reach. */
   readonly #unreached = new Set<string>();
   /** Settles once no backfill uses the spool. */
@@ -242,8 +244,10 @@ export class ContinuousBackup {
   }
 
   /** Notes that a listing has shown another history. The next snapshot then starts a new one. */
-  noteFork(snapshotId: string): void {
-    if (snapshotId === this.followedId) this.#log?.endAtFork();
+  noteFork(snapshotId: string, hasUnconfirmedBranch: boolean): void {
+    if (snapshotId !== this.followedId) return;
+    this.#unconfirmedForkId = hasUnconfirmedBranch ? snapshotId : null;
+    this.#log?.endAtFork();
   }
 
   async #storeLast(previous: Promise<unknown>, signal: AbortSignal, owner: LogOwner | undefined) {
@@ -310,6 +314,11 @@ export class ContinuousBackup {
   /** The snapshot whose change log differs from etcd's history; null while none is known. */
   get abandonedId(): string | null {
     return this.#abandonedId;
+  }
+
+  /** The abandoned change log ended at a fork that has an unconfirmed snapshot on one side. */
+  get hasUnconfirmedBranch(): boolean {
+    return this.#abandonedId !== null && this.#abandonedId === this.#unconfirmedForkId;
   }
 
   get hasQueuedChanges(): boolean {

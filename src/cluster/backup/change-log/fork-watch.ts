@@ -1,6 +1,8 @@
 import type { History } from '../../../../machines/backup/graph/histories.ts';
+import { isStillUnconfirmed } from '../../../../machines/backup/graph/open-dispute.ts';
 import { newestIn } from '../../../../machines/backup/planner/runs.ts';
 import type { ProbeResult } from '../../../../machines/backup/planner/types.ts';
+import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import { largest } from '../../../../machines/plain-data.ts';
 import type { Clock } from '../../../base/clock/clock.ts';
 import { anyEtcdVersion, type BackupReader } from '../listing/backup-reader.ts';
@@ -13,7 +15,8 @@ interface ForkWatchDeps {
   readonly clock: Pick<Clock, 'nowMs'>;
   /** Returns etcd's revision, or null if etcd does not answer. */
   readonly revision: () => Promise<number | null>;
-  readonly onFork: (followedId: string) => void;
+  /** `hasUnconfirmedBranch`: an unconfirmed snapshot is on only one side of the fork (S38). */
+  readonly onFork: (followedId: string, hasUnconfirmedBranch: boolean) => void;
 }
 
 /**
@@ -46,7 +49,9 @@ export class ForkWatch {
     }
     const branches = await backup.branches(history, { lineages: [], etcdVersion: anyEtcdVersion });
     if (branches.length > 1) {
-      onFork(followedId);
+      const isShared = (entry: E2dEntry) =>
+        branches.every((branch) => branch.history.snapshots.includes(entry));
+      onFork(followedId, !snapshots.filter(isStillUnconfirmed).every(isShared));
       return true;
     }
     const logs = history.snapshots.flatMap(({ id }) => backup.contents.logs.get(id) ?? []);
@@ -62,7 +67,7 @@ export class ForkWatch {
     if (behind === null || this.#deps.clock.nowMs() < behind.sinceMs + behindForMs) return;
     this.#behind = null;
     if (behind.followedId === followedId && (await this.#isBehind(behind.stored)))
-      this.#deps.onFork(followedId);
+      this.#deps.onFork(followedId, false);
   }
 
   async #isBehind(stored: number): Promise<boolean> {

@@ -33,6 +33,8 @@ export interface SnapshotCase extends SegmentSource {
   readonly hasForked?: boolean;
   /** A voter that was found to differ may have supplied changes to the current change log. */
   readonly hasNewDamage?: boolean | undefined;
+  /** One side of the fork has a snapshot that no second member has confirmed. */
+  readonly hasUnconfirmedBranch?: boolean | undefined;
   /** The cluster was built from a restore, which has checked its keys. */
   readonly isRestored?: boolean;
   /** The last revision of the lineage before that of `history`, if the snapshot starts another. */
@@ -104,9 +106,12 @@ export async function judgeSnapshot(
  * The other branch may come from a member that was newly found to differ, or from a snapshot that
  * nothing has confirmed. Every member can store one of those before it sees the others.
  */
-function damageExplainsFork({ hasNewDamage, isRevertRuledOut, history }: SnapshotCase): boolean {
-  const concurrent = history.slice(0, history[0]?.members.length);
-  return hasNewDamage || (isRevertRuledOut && concurrent.some((one) => one.isUnconfirmed));
+function damageExplainsFork({
+  hasNewDamage,
+  hasUnconfirmedBranch,
+  isRevertRuledOut,
+}: SnapshotCase) {
+  return hasNewDamage || (isRevertRuledOut && hasUnconfirmedBranch);
 }
 
 /** A second `e2d backup` may have read an intact member since. It may also back up a clone. */

@@ -153,7 +153,7 @@ export class SnapshotTaker {
     await request.beforeSaving?.(signal);
     if (changes.hasQueuedChanges) await this.#storeBacklog(request, signal);
     const run = reader.runOf(request.endpoint);
-    const { abandonedId } = changes;
+    const { abandonedId, hasUnconfirmedBranch } = changes;
     const taking = { ...request, seen: listing, abandonedId, clock, run, onProblem, signal };
     // S38: a joining node cannot tell whether that etcd has restarted. Its own node reports a revert.
     const isOfOtherNode = run === null && request.trigger === 'before-change';
@@ -168,6 +168,7 @@ export class SnapshotTaker {
             ...extra,
             arbiter: this.#deps.arbiter,
             hasRunningLog,
+            hasUnconfirmedBranch,
             ...(isOfOtherNode && { isRevertRuledOut: true }),
             hasNewDamage: this.#deps.arbiter.verdicts
               .damagedAmong(status.clusterId, members)

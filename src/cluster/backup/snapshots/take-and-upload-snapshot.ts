@@ -57,6 +57,7 @@ export interface TakeRequest
   readonly abandonedId?: string | null;
   /** As in `SnapshotCase`. */
   readonly hasNewDamage?: boolean;
+  readonly hasUnconfirmedBranch?: boolean;
   readonly signal: AbortSignal;
   readonly onProblem: (message: string) => void;
   readonly onProgress?: OnProgress;
@@ -120,6 +121,7 @@ export async function takeAndUploadSnapshot(
       isOptional: request.trigger === 'request' || request.hasRunningLog === true,
       hasForked: past.changes?.differ === true,
       hasNewDamage: request.hasNewDamage,
+      hasUnconfirmedBranch: request.hasUnconfirmedBranch,
       isRestored: parent !== null,
       earlierRevision,
       member: request.arbiter && { endpoint, arbiter: request.arbiter },

@@ -27,14 +27,12 @@ test('S38: a second member must confirm the snapshot after a fork', async () => 
   });
 });
 
-test('S38: a fork from a recent unconfirmed snapshot is not reported as a revert', async () => {
-  const latest = { ...newest, members: [{}, {}, {}] };
-  const doubted = { ...latest, isUnconfirmed: true };
-  const verdict = (history, isRevertRuledOut = true) =>
-    judged(true, 'confirmed', { history, isRevertRuledOut });
-  expect(await verdict([latest, latest, doubted])).toMatchObject({
+test('S38: a fork is damage only if an unconfirmed snapshot is on one side of it', async () => {
+  const history = [{ ...newest, members: [{}, {}, {}], isUnconfirmed: true }];
+  const verdict = (more) => judged(true, 'confirmed', { history, ...more });
+  expect(await verdict({ hasUnconfirmedBranch: true })).toMatchObject({
     contradiction: { isRevert: false, isDisputed: false },
   });
-  expect(await verdict([latest, latest, doubted], false)).toEqual({});
-  expect(await verdict([latest, latest, latest, doubted])).toEqual({});
+  expect(await verdict({ hasUnconfirmedBranch: true, isRevertRuledOut: false })).toEqual({});
+  expect(await verdict({ hasUnconfirmedBranch: false })).toEqual({});
 });

@@ -230,12 +230,26 @@ describe.each<[string, (built: Trunk) => unknown, string]>([
     const built = await forked();
     const { onFork, refresh } = writerOn(built, 9);
     await refresh();
-    expect(onFork).toHaveBeenCalledWith(built.base.id);
+    expect(onFork).toHaveBeenCalledWith(built.base.id, false);
     const { names, states } = await built.question();
     built.store.snapshotOf(later, { ordinal: 1 });
     expect(await built.stateAt('latest')).toBe(later);
     expect(await Promise.all(names.map(built.stateAt))).toEqual(states);
   });
+});
+
+test.each([
+  ['one branch', true],
+  ['both branches', false],
+])('S38: the writer notices an unconfirmed snapshot on %s', async (_, isOnOne) => {
+  const built = await trunk();
+  const { store, base } = built;
+  const unconfirmed = store.snapshotOf('abc', { isUnconfirmed: true });
+  await store.write(unconfirmed, 'abc|xy');
+  await store.write(isOnOne ? base : unconfirmed, 'abc|de|fg');
+  const { onFork, refresh } = writerOn(built, 9);
+  await refresh();
+  expect(onFork).toHaveBeenCalledWith(base.id, isOnOne);
 });
 
 test('S35: a node that lists only the other branch refuses the name', async () => {
