@@ -434,3 +434,31 @@ test('S40: an export from before an earlier bump may be reported as a loss', asy
   });
   expect(violations).toEqual([]);
 });
+
+test('S35: a stopping process may store unverified changes of a reverted cluster', async () => {
+  const { violations } = await runBackupScenario({
+    seed: 32312110,
+    backup: {
+      size: 3,
+      endpoints: 'all',
+      delayMs: 1000,
+      snapshotEveryMs: 30000,
+      verifyIntervalMs: 60000,
+      keepMs: 3600000,
+      keepCount: 3,
+      workload: 'mixed',
+      scanMs: 4000,
+    },
+    faults: [
+      { kind: 'second-backup', atMs: 33546, forMs: 10415, machines: [2], strength: 0.07 },
+      {
+        kind: 'same-revision',
+        atMs: 42160,
+        forMs: 1477,
+        machines: [2, 0, 1],
+        strength: 0.9484974967781454,
+      },
+    ],
+  });
+  expect(violations).toEqual([]);
+});

@@ -144,6 +144,11 @@ export class BackupProcess implements StoreProcess {
     this.entries.push(entry);
     this.#parts.backup.expectLastSnapshot(entry.snapshot);
     this.machine.world.trace.stepped(this, entry);
+    this.noteConnection();
+  }
+
+  /** Also needed for each upload, because a stopping process connects without a step of a chart. */
+  noteConnection(): void {
     const { current } = this.#parts.source;
     const cluster = current && this.#clusters.get(current.endpoint);
     if (current && cluster) this.machine.onConnected(current.lineage, cluster);

@@ -66,6 +66,7 @@ export class BackupWorld {
       passed: (delayMs) => new Promise((resolve) => this.time.setTimeout(resolve, delayMs)),
       onChange: (change, host) => {
         const writer = this.machines.find(({ address }) => address === host);
+        writer?.running?.noteConnection();
         if (writer) this.onStoreChange(change, writer);
       },
     });
