@@ -15,7 +15,7 @@ interface ForkWatchDeps {
   readonly clock: Pick<Clock, 'nowMs'>;
   /** Returns etcd's revision, or null if etcd does not answer. */
   readonly revision: () => Promise<number | null>;
-  /** `hasUnconfirmedBranch`: an unconfirmed snapshot is on only one side of the fork (S38). */
+  /** `hasUnconfirmedBranch`: the newest snapshot of only one branch is unconfirmed (S38). */
   readonly onFork: (followedId: string, hasUnconfirmedBranch: boolean) => void;
 }
 
@@ -51,7 +51,9 @@ export class ForkWatch {
     if (branches.length > 1) {
       const isShared = (entry: E2dEntry) =>
         branches.every((branch) => branch.history.snapshots.includes(entry));
-      onFork(followedId, !snapshots.filter(isStillUnconfirmed).every(isShared));
+      // A confirmed snapshot also confirms the earlier ones of its branch.
+      const newest = branches.flatMap((branch) => branch.history.snapshots.slice(0, 1));
+      onFork(followedId, !newest.filter(isStillUnconfirmed).every(isShared));
       return true;
     }
     const logs = history.snapshots.flatMap(({ id }) => backup.contents.logs.get(id) ?? []);

@@ -106,11 +106,8 @@ export async function judgeSnapshot(
  * The other branch may come from a member that was newly found to differ, or from a snapshot that
  * nothing has confirmed. Every member can store one of those before it sees the others.
  */
-function damageExplainsFork({
-  hasNewDamage,
-  hasUnconfirmedBranch,
-  isRevertRuledOut,
-}: SnapshotCase) {
+function damageExplainsFork(snapshotCase: SnapshotCase): boolean {
+  const { hasNewDamage = false, hasUnconfirmedBranch = false, isRevertRuledOut } = snapshotCase;
   return hasNewDamage || (isRevertRuledOut && hasUnconfirmedBranch);
 }
 

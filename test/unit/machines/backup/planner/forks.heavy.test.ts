@@ -252,6 +252,22 @@ test.each([
   expect(onFork).toHaveBeenCalledWith(base.id, isOnOne);
 });
 
+/** The listing hid "GH" after a revert, so the snapshot of "abcdefx" has the same ordinal. */
+async function revertedAfterSnapshots({ store }: Trunk, first = {}) {
+  await store.write(store.snapshotOf('abc', first), 'abc|d');
+  await store.write(store.snapshotOf('abcd'), 'abcd|e');
+  await store.write(store.snapshotOf('abcde'), 'abcde|f|GH');
+  await store.write(store.snapshotOf('abcdefx'), 'abcdefx|yz');
+}
+
+test('S38: an unconfirmed snapshot explains no fork once a later one is confirmed', async () => {
+  const built = await trunk();
+  await revertedAfterSnapshots(built, { isUnconfirmed: true });
+  const { onFork, refresh } = writerOn(built, 9);
+  await refresh();
+  expect(onFork).toHaveBeenCalledWith(built.base.id, false);
+});
+
 test('S35: a node that lists only the other branch refuses the name', async () => {
   const { store, base, question } = await trunk();
   await store.write(base, 'abc|d|e');
