@@ -31,7 +31,7 @@ import {
   restoreTestStatus,
   untestedMs,
 } from './reports/restore-test-status.ts';
-import { rollbackWarnings } from './reports/rollback-warnings.ts';
+import { RollbackWatch } from './reports/rollback-watch.ts';
 import { SharedStoreWatch } from './shared-store-watch.ts';
 import { SnapshotArrivalWatch } from './snapshots/snapshot-arrival-watch.ts';
 
@@ -138,11 +138,11 @@ export class StoreWatch {
   readonly #store: WatchedStore;
   readonly #stopController = new AbortController();
   readonly #arrivals: SnapshotArrivalWatch;
+  readonly #rollbacks: RollbackWatch;
   readonly #logTracker = new ChangeLogTracker();
   #watching: Promise<void> | null = null;
   /** A warning if the location holds a different backup store than expected, or null. */
   #wrongStoreWarning: string | null = null;
-  #rollbackWarnings: readonly (string | null)[] = [];
   /** A warning if no new snapshots are arriving, or null. */
   #stalledWarning: string | null = null;
   /** Null until the store was read for the first time. */
@@ -167,6 +167,7 @@ export class StoreWatch {
     this.#startedMs = deps.clock.nowMs();
     this.#recordReadMs = this.#startedMs;
     this.sharing = new SharedStoreWatch(deps.clock);
+    this.#rollbacks = new RollbackWatch(deps.clock);
     const { intervalMs, backupDelayMs } = deps.config;
     this.#arrivals = new SnapshotArrivalWatch(Math.max(intervalMs, backupDelayMs ?? 0));
   }
@@ -207,7 +208,7 @@ export class StoreWatch {
     return [
       ...warningsOfKind('backup-store', [this.#wrongStoreWarning]),
       ...warningsOfKind('shared-backup-store', shared),
-      ...warningsOfKind('backup-store', [...this.#rollbackWarnings, this.#stalledWarning]),
+      ...warningsOfKind('backup-store', [...this.#rollbacks.warnings, this.#stalledWarning]),
       ...warningsOfKind('backup-store', [failedRestoreTestWarning(latest)]),
     ];
   }
@@ -331,8 +332,7 @@ export class StoreWatch {
     for (const gap of snapshots.flatMap(({ id }) => this.#logTracker.gapIn(id) ?? [])) {
       this.#store.onGap?.(gap);
     }
-    const nowMs = clock.wallTime().getTime();
-    this.#rollbackWarnings = rollbackWarnings(entries, { lineage, nowMs });
+    await this.#rollbacks.refresh(store, listing, { lineage, signal });
     const { newest, isInDoubt } = storedLineageState({ entries, unknown }, lineage);
     const overdueMs = this.#arrivals.overdueMs({
       newest: latestProgress(newest?.record ?? null, changes),

@@ -12,10 +12,17 @@ import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.t
 import { type E2dEntry, takenAtMs } from '../../../../machines/backup/snapshot-order.ts';
 import { endOfHistory, quotedCommand } from '../../../../machines/suggested-command.ts';
 
+interface RunningCluster {
+  readonly lineage: string;
+  readonly nowMs: number;
+  /** The history before its latest revert has several branches, or could not be read. */
+  readonly mayBeForked?: boolean;
+}
+
 /** Warns of writes that the backup store has and that the running cluster of `lineage` lacks. */
 export function rollbackWarnings(
   entries: readonly SnapshotEntry[],
-  { lineage, nowMs }: { readonly lineage: string; readonly nowMs: number },
+  { lineage, nowMs, mayBeForked = false }: RunningCluster,
 ): readonly (string | null)[] {
   const { outlived } = graphOf(entries);
   // An automatic restore inherits the restores that a rollback of its ancestors undid.
@@ -36,7 +43,7 @@ export function rollbackWarnings(
   const successor = mayBeUndone ? null : successorWarning(replacementOf(entries, lineage), lineage);
   const later = mayBeUndone ? rivals : newestOf(inherited);
   const [last] = later;
-  if (last === undefined) return [successor, rollBackWarning(rollBack)];
+  if (last === undefined) return [successor, rollBackWarning(rollBack, mayBeForked)];
   const open = later.find(({ record }) => lastLineages(entries).includes(record.lineage));
   if (open !== undefined || !outlived.has(last.record.lineage))
     return [rivalWarning(open ?? last, own[0])];
@@ -47,7 +54,7 @@ export function rollbackWarnings(
   return [
     successor,
     isRecent ? undoneRestoreWarning(last) : null,
-    rollBack && knowsLast(rollBack.abandoned) ? rollBackWarning(rollBack) : null,
+    rollBack && knowsLast(rollBack.abandoned) ? rollBackWarning(rollBack, mayBeForked) : null,
   ];
 }
 
@@ -82,16 +89,23 @@ function successorWarning(successor: string | null, own: string): string | null 
   );
 }
 
-function rollBackWarning(rollBack: RollBack | null): string | null {
+function rollBackWarning(rollBack: RollBack | null, mayBeForked: boolean): string | null {
   if (rollBack === null) return null;
   // S38: without a revert, or while that is disputed, the earlier history may be the damaged one.
   const { record: later, isSettled } = rollBack.since;
   const { isRevert = true, isDisputed } = later.contradiction ?? {};
   if (!isRevert || (isDisputed && !isSettled)) return null;
+  const event = `the cluster was reverted to an older state before ${later.takenAt}`;
+  if (mayBeForked) {
+    return (
+      `${event}; the discarded writes are only in the backup store; to find them, run ` +
+      '"e2d snapshot list --ranges"; of two ranges that share revisions, the one that ends ' +
+      'earlier usually has them; restoring it discards all writes since the revert'
+    );
+  }
   const { id, record } = rollBack.abandoned;
   return (
-    `the cluster was reverted to an older state before ${rollBack.since.record.takenAt}; ` +
-    `the discarded writes are only in snapshot ${id} (revision ${record.revision}) and its ` +
-    `change log; to get them back and discard all writes since, run ${restoreCommand(id)}`
+    `${event}; the discarded writes are only in snapshot ${id} (revision ${record.revision}) and ` +
+    `its change log; to get them back and discard all writes since, run ${restoreCommand(id)}`
   );
 }

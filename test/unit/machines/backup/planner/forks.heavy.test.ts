@@ -1,10 +1,12 @@
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { historiesOfLineage } from '../../../../../machines/backup/graph/histories.ts';
 import { rangesOfBranches } from '../../../../../machines/backup/planner/ranges.ts';
 import { E2dError } from '../../../../../src/base/errors/e2d-error.ts';
 import { ContinuityWatch } from '../../../../../src/cluster/backup/change-log/continuity-watch.ts';
 import { ForkWatch } from '../../../../../src/cluster/backup/change-log/fork-watch.ts';
 import { nameOfPlan } from '../../../../../src/cluster/backup/change-log/point-names.ts';
+import { BackupReader } from '../../../../../src/cluster/backup/listing/backup-reader.ts';
+import { RollbackWatch } from '../../../../../src/cluster/backup/reports/rollback-watch.ts';
 import { pointsGivenUp } from '../../../../../src/cluster/recovery/restore-point.ts';
 import { fetchPinned } from '../../../../../src/cluster/restore/choose-from-listing.ts';
 import { readBackupEnd } from '../../../../../src/cluster/shutdown/backup-end.ts';
@@ -266,6 +268,36 @@ test('S38: an unconfirmed snapshot explains no fork once a later one is confirme
   const { onFork, refresh } = writerOn(built, 9);
   await refresh();
   expect(onFork).toHaveBeenCalledWith(built.base.id, false);
+});
+
+describe('S37: the warning about a revert', () => {
+  function watchAfterRevert({ store }: Trunk) {
+    const { lineage, takenAt } = store.snapshotOf('abcdefxyzw', { ordinal: 1 });
+    const watch = new RollbackWatch({ nowMs: () => 0, wallTime: () => new Date(takenAt) });
+    return async () => {
+      await watch.refresh(store.view, (await store.reader()).listing, { lineage, signal });
+      return /"e2d ([^"]+)"/.exec(watch.warnings.join())?.[1];
+    };
+  }
+
+  test('names no restore point if the last snapshot may be from after the revert', async () => {
+    const built = await trunk();
+    await revertedAfterSnapshots(built);
+    expect(await watchAfterRevert(built)()).toBe('snapshot list --ranges');
+  });
+
+  test('names the discarded writes once the change logs show no fork', async () => {
+    const built = await trunk();
+    await built.store.write(built.base, 'abc|defGH');
+    const command = watchAfterRevert(built);
+    const listLogs = vi.spyOn(BackupReader.prototype, 'listLogs');
+    onTestFinished(() => listLogs.mockRestore());
+    listLogs.mockRejectedValueOnce(new Error('The backup store is down.'));
+    expect(await command()).toBe('snapshot list --ranges');
+    const [point, again] = [await command(), await command()];
+    expect([again, listLogs.mock.calls.length]).toEqual([point, 2]);
+    expect(await built.stateAt(point.replace('restore ', ''))).toBe('abcdefGH');
+  });
 });
 
 test('S35: a node that lists only the other branch refuses the name', async () => {
