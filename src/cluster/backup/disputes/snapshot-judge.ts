@@ -33,7 +33,7 @@ export interface SnapshotCase extends SegmentSource {
   readonly hasForked?: boolean;
   /** A voter that was found to differ may have supplied changes to the current change log. */
   readonly hasNewDamage?: boolean | undefined;
-  /** One side of the fork has a snapshot that no second member has confirmed. */
+  /** No second member has confirmed the newest snapshot on one side of the fork. */
   readonly hasUnconfirmedBranch?: boolean | undefined;
   /** The cluster was built from a restore, which has checked its keys. */
   readonly isRestored?: boolean;

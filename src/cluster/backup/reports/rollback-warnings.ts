@@ -15,7 +15,7 @@ import { endOfHistory, quotedCommand } from '../../../../machines/suggested-comm
 interface RunningCluster {
   readonly lineage: string;
   readonly nowMs: number;
-  /** The history before its latest revert has several branches, or could not be read. */
+  /** The history before its latest revert may have several ends, or could not be read. */
   readonly mayBeForked?: boolean;
 }
 
@@ -98,9 +98,10 @@ function rollBackWarning(rollBack: RollBack | null, mayBeForked: boolean): strin
   const event = `the cluster was reverted to an older state before ${later.takenAt}`;
   if (mayBeForked) {
     return (
-      `${event}; the discarded writes are only in the backup store; to find them, run ` +
-      '"e2d snapshot list --ranges"; of two ranges that share revisions, the one that ends ' +
-      'earlier usually has them; restoring it discards all writes since the revert'
+      `${event}; the discarded writes are only in the backup store; run ` +
+      '"e2d snapshot list --ranges": of the ranges whose revisions overlap, the one with the ' +
+      'earliest TO time usually has them; export that range to check, because a restore discards ' +
+      'all writes since the revert'
     );
   }
   const { id, record } = rollBack.abandoned;

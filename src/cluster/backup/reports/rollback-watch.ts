@@ -1,5 +1,7 @@
 import { historyOf } from '../../../../machines/backup/graph/histories.ts';
 import { recentRollBack } from '../../../../machines/backup/graph/rollbacks.ts';
+import { withoutDiverged } from '../../../../machines/backup/planner/doubts.ts';
+import { newestIn } from '../../../../machines/backup/planner/runs.ts';
 import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import type { Clock } from '../../../base/clock/clock.ts';
@@ -8,8 +10,16 @@ import type { Listing } from '../listing/read-catalogue.ts';
 import type { StoreView } from '../open-snapshots.ts';
 import { rollbackWarnings } from './rollback-warnings.ts';
 
-/** A history that has ended only changes if an earlier listing hid a part of it. */
-const readAgainAfterMs = 3_600_000;
+/** A history that has ended only changes if a listing hid a part of it, so the pauses grow. */
+const firstPauseMs = 30_000;
+const longestPauseMs = 3_600_000;
+
+interface Reading {
+  readonly abandonedId: string;
+  readonly atMs: number;
+  readonly pauseMs: number;
+  readonly mayBeForked: boolean;
+}
 
 /**
  * Keeps the warnings about reverts. S37: if the history before a revert has forked, its last
@@ -18,7 +28,7 @@ const readAgainAfterMs = 3_600_000;
 export class RollbackWatch {
   warnings: readonly (string | null)[] = [];
   readonly #clock: Pick<Clock, 'nowMs' | 'wallTime'>;
-  #last: { readonly key: string; readonly atMs: number; readonly isForked: boolean } | null = null;
+  #reading: Reading | null = null;
 
   constructor(clock: Pick<Clock, 'nowMs' | 'wallTime'>) {
     this.#clock = clock;
@@ -31,26 +41,31 @@ export class RollbackWatch {
   ): Promise<void> {
     const cluster = { lineage, nowMs: this.#clock.wallTime().getTime() };
     const { abandoned } = recentRollBack(listing.entries, cluster) ?? {};
-    const mayBeForked =
-      abandoned !== undefined &&
-      (await this.#isForked(abandoned, new BackupReader(store, listing, signal)).catch(() => {
-        signal.throwIfAborted();
-        return true;
-      }));
+    const last = this.#reading?.abandonedId === abandoned?.id ? this.#reading : null;
+    if (abandoned && (last === null || this.#clock.nowMs() >= last.atMs + last.pauseMs)) {
+      const backup = new BackupReader(store, listing, signal);
+      const mayBeForked = !(await leadsToOnlyEnd(abandoned, backup).catch(() => false));
+      signal.throwIfAborted();
+      const pauseMs = last === null ? firstPauseMs : Math.min(2 * last.pauseMs, longestPauseMs);
+      const atMs = this.#clock.nowMs();
+      this.#reading = { abandonedId: abandoned.id, atMs, pauseMs, mayBeForked };
+    }
+    const mayBeForked = this.#reading?.mayBeForked ?? false;
     this.warnings = rollbackWarnings(listing.entries, { ...cluster, mayBeForked });
   }
+}
 
-  async #isForked(abandoned: E2dEntry, backup: BackupReader): Promise<boolean> {
-    const history = historyOf(abandoned, backup.listing.entries);
-    const [key, atMs] = [history.snapshots.map(({ id }) => id).join(), this.#clock.nowMs()];
-    if (this.#last?.key !== key || atMs >= this.#last.atMs + readAgainAfterMs) {
-      await backup.listLogs(history.lineage);
-      const branches = await backup.branches(history, {
-        lineages: [],
-        etcdVersion: anyEtcdVersion,
-      });
-      this.#last = { key, atMs, isForked: branches.length > 1 };
-    }
-    return this.#last.isForked;
-  }
+/** Tells whether `ID@latest` of this snapshot can be restored, and its history has no other end. */
+async function leadsToOnlyEnd(entry: E2dEntry, backup: BackupReader): Promise<boolean> {
+  const requester = { lineages: [], etcdVersion: anyEtcdVersion };
+  const history = historyOf(entry, backup.listing.entries);
+  await backup.listLogs(history.lineage);
+  if ((await backup.branches(history, requester)).length > 1) return false;
+  const plan = await backup.plan({ kind: 'latest', from: entry.id }, requester);
+  if (plan.kind === 'refusal') return false;
+  // Unverified changes cannot be compared, so they form no branch.
+  const used = [plan.entry.id, ...plan.ranges.map(({ snapshotId }) => snapshotId)];
+  return history.snapshots
+    .flatMap(({ id }) => (used.includes(id) ? [] : (backup.contents.logs.get(id) ?? [])))
+    .every((log) => newestIn(withoutDiverged(log)) <= (plan.revision ?? entry.record.revision));
 }

@@ -201,3 +201,19 @@ test('S35: unverified changes count neither as verified nor in an undone history
   store.snapshotOf('abxy', { ordinal: 1 });
   expect(await valuesRead(store, base)).toEqual(['c']);
 });
+
+test.each(['GH', 'GHIJKL'])(
+  'S37: the range with the earliest TO time has the writes that a revert discarded: %s',
+  async (discarded) => {
+    const store = new ForkedBackup();
+    await store.write(store.snapshotOf('abc'), `abc|def|${discarded}`);
+    await store.write(store.snapshotOf('abcdefx'), 'abcdefx|y');
+    await store.write(store.snapshotOf('abcdefxy', { ordinal: 1 }), 'abcdefxy|zw');
+    const out = await call(store, 'list', '--ranges');
+    const rows = [...out.matchAll(/^\S+Z +(\S+Z) +(\d+) to (\d+)/gm)];
+    const [[, , first, last]] = rows.sort((a, b) => a[1].localeCompare(b[1]));
+    const [, name] = new RegExp(`^Revisions ${first} to ${last} .* pass (\\S+)\\.$`, 'm').exec(out);
+    const { state } = await store.restore(name.replace('REVISION', last));
+    expect(state).toBe(`abcdef${discarded}`);
+  },
+);

@@ -271,32 +271,45 @@ test('S38: an unconfirmed snapshot explains no fork once a later one is confirme
 });
 
 describe('S37: the warning about a revert', () => {
+  const listRanges = 'snapshot list --ranges';
+
+  /** Starts the next ordinal. Returns a function that waits, and gives the warning's command. */
   function watchAfterRevert({ store }: Trunk) {
     const { lineage, takenAt } = store.snapshotOf('abcdefxyzw', { ordinal: 1 });
-    const watch = new RollbackWatch({ nowMs: () => 0, wallTime: () => new Date(takenAt) });
-    return async () => {
+    let nowMs = 0;
+    const watch = new RollbackWatch({ nowMs: () => nowMs, wallTime: () => new Date(takenAt) });
+    return async (waitMs = 0) => {
+      nowMs += waitMs;
       await watch.refresh(store.view, (await store.reader()).listing, { lineage, signal });
       return /"e2d ([^"]+)"/.exec(watch.warnings.join())?.[1];
     };
   }
 
-  test('names no restore point if the last snapshot may be from after the revert', async () => {
+  test.each([
+    ['GH', 'verified'],
+    ['GHIJKL', 'verified'],
+    ['GHIJKL', 'unverified'],
+  ] as const)('names no snapshot from after the revert: %s, %s', async (discarded, kind) => {
     const built = await trunk();
-    await revertedAfterSnapshots(built);
-    expect(await watchAfterRevert(built)()).toBe('snapshot list --ranges');
+    const { store, base } = built;
+    await store.write(base, 'abc|def');
+    await store.write(base, `abcdef|${discarded}`, kind);
+    await store.write(store.snapshotOf('abcdefx'), 'abcdefx|yz');
+    expect(await watchAfterRevert(built)()).toBe(listRanges);
   });
 
-  test('names the discarded writes once the change logs show no fork', async () => {
+  test('names the discarded writes only while the change logs show no fork', async () => {
     const built = await trunk();
     await built.store.write(built.base, 'abc|defGH');
-    const command = watchAfterRevert(built);
+    const commandAfter = watchAfterRevert(built);
     const listLogs = vi.spyOn(BackupReader.prototype, 'listLogs');
     onTestFinished(() => listLogs.mockRestore());
     listLogs.mockRejectedValueOnce(new Error('The backup store is down.'));
-    expect(await command()).toBe('snapshot list --ranges');
-    const [point, again] = [await command(), await command()];
-    expect([again, listLogs.mock.calls.length]).toEqual([point, 2]);
-    expect(await built.stateAt(point.replace('restore ', ''))).toBe('abcdefGH');
+    expect([await commandAfter(), await commandAfter(29_000)]).toEqual([listRanges, listRanges]);
+    const point = (await commandAfter(1_000)).replace('restore ', '');
+    expect(await built.stateAt(point)).toBe('abcdefGH');
+    await built.store.write(built.base, 'abc|defx');
+    expect(await commandAfter(60_000)).toBe(listRanges);
   });
 });
 
