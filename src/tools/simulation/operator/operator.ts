@@ -72,8 +72,10 @@ export class Operator {
     for (;;) {
       const step = queue.sort((a, b) => a.risk - b.risk).shift();
       if (step === undefined) return false;
-      if (seen.has(step.text)) continue;
-      seen.add(step.text);
+      // A point that the operator has declined is worth a second try once the better one has failed.
+      const key = `${step.risk} ${step.text}`;
+      if (seen.has(key)) continue;
+      seen.add(key);
       if (this.#hasAttemptsLeft(step)) {
         const refusal = await this.#runStep(step);
         if (refusal === null) return true;
