@@ -8,17 +8,22 @@ import { commandEnvironmentOn } from './shell.ts';
 import type { Node } from './step.ts';
 
 /**
- * S35: the operator knows whether the machines were reverted before the change log ended. If not,
- * it declines the last verified point, with an error that names the unverified end which
- * `ID@latest` offers.
+ * S35: the operator knows whether the change log may have continued from writes that a revert
+ * discarded. If not, it declines the last verified point, with an error that names the unverified
+ * end which `ID@latest` offers.
  */
 export async function preferUnverifiedEnd(world: World, { machine }: Node, point: string) {
   const { id: from } = parseRestorePointName(point);
   const { store } = world;
   const entry = store?.snapshots.find(({ id }) => id === from);
   if (store === null || entry === undefined) return;
-  const segments = segmentsAfterSnapshot(entry, store);
-  if (segments.some(([, { closedAtMs }]) => world.wasRolledBackBy(closedAtMs))) return;
+  const times = segmentsAfterSnapshot(entry, store).map(([, { closedAtMs }]) => closedAtMs);
+  const hasDiscardedWrites =
+    times.some((atMs) => world.isForgotten({ atMs })) ||
+    world.etcd.acknowledged.some(
+      (write) => world.isForgotten(write) && Number(write.revision) <= entry.record.revision,
+    );
+  if (hasDiscardedWrites && times.some((atMs) => world.wasRolledBackBy(atMs))) return;
   const backup = await commandEnvironmentOn(machine).openBackup();
   const latest = await backup?.plan(
     { kind: 'latest', from },
