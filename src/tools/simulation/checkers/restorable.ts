@@ -8,6 +8,7 @@ import { writesOf } from '../store/apply-changes.ts';
 import type { SimulatedStore } from '../store/simulated-store.ts';
 import type { World } from '../world.ts';
 import { intactSnapshots, segmentsAfterSnapshot } from './change-log.ts';
+import { segmentsOfMixedHistory } from './mixed-history.ts';
 
 /** A disk or a backup from which a cluster could be rebuilt. */
 export interface RestoreSource {
@@ -29,7 +30,8 @@ export function restorableSources(world: World): readonly RestoreSource[] {
   return [...disks, ...backups(world)].filter(({ writes }) => writes.size > 0);
 }
 
-function backups({ store, clusterIds, rollBackCount, damage }: World): readonly RestoreSource[] {
+function backups(world: World): readonly RestoreSource[] {
+  const { store, clusterIds, rollBackCount, damage } = world;
   if (store === null) return [];
   const ownSnapshots = intactSnapshots(store).filter((one) =>
     clusterIds.includes(one.keyspace.clusterId),
@@ -47,7 +49,8 @@ function backups({ store, clusterIds, rollBackCount, damage }: World): readonly 
         record.ordinal === snapshot.record.ordinal || isDamaged === damage.isIn(snapshot.keyspace)
       );
     };
-    const changes = intactChanges(store, joinableLogs(store, snapshot, logs.filter(isOfHistory)));
+    const joinable = joinableLogs(store, snapshot, logs.filter(isOfHistory));
+    const changes = intactChanges(store, joinable, segmentsOfMixedHistory(snapshot, world));
     const writes = new Set(snapshot.keyspace.writes);
     for (let revision = snapshot.keyspace.revision + 1; changes.has(revision); revision += 1) {
       for (const write of changes.get(revision) ?? []) writes.add(write);
@@ -81,9 +84,14 @@ function joinableLogs(store: SimulatedStore, snapshot: E2dEntry, logs: readonly 
 }
 
 /** Returns the writes in the undamaged segments of these snapshots' change logs, by revision. */
-function intactChanges(store: SimulatedStore, logs: readonly E2dEntry[]) {
+function intactChanges(
+  store: SimulatedStore,
+  logs: readonly E2dEntry[],
+  leftOut: readonly string[] = [],
+) {
   const changes = logs
     .flatMap((entry) => linkableSegments(entry, store))
+    .filter(([key]) => !leftOut.includes(key))
     .flatMap(([, { isCut, isForeign, changes }]) => (isCut || isForeign ? [] : changes));
   return new Map(changes.map((change) => [change.revision, writesOf([change])]));
 }

@@ -2,7 +2,7 @@ import { parseRestorePointName } from '../../../../machines/backup/snapshot-id.t
 import { E2dError } from '../../../base/errors/e2d-error.ts';
 import { nameOfPoint } from '../../../cluster/backup/change-log/point-names.ts';
 import { anyEtcdVersion } from '../../../cluster/backup/listing/backup-reader.ts';
-import { segmentsAfterSnapshot } from '../checkers/change-log.ts';
+import { segmentsOfMixedHistory } from '../checkers/mixed-history.ts';
 import type { World } from '../world.ts';
 import { commandEnvironmentOn } from './shell.ts';
 import type { Node } from './step.ts';
@@ -14,16 +14,8 @@ import type { Node } from './step.ts';
  */
 export async function preferUnverifiedEnd(world: World, { machine }: Node, point: string) {
   const { id: from } = parseRestorePointName(point);
-  const { store } = world;
-  const entry = store?.snapshots.find(({ id }) => id === from);
-  if (store === null || entry === undefined) return;
-  const times = segmentsAfterSnapshot(entry, store).map(([, { closedAtMs }]) => closedAtMs);
-  const hasDiscardedWrites =
-    times.some((atMs) => world.isForgotten({ atMs })) ||
-    world.etcd.acknowledged.some(
-      (write) => world.isForgotten(write) && Number(write.revision) <= entry.record.revision,
-    );
-  if (hasDiscardedWrites && times.some((atMs) => world.wasRolledBackBy(atMs))) return;
+  const entry = world.store?.snapshots.find(({ id }) => id === from);
+  if (entry === undefined || segmentsOfMixedHistory(entry, world).length > 0) return;
   const backup = await commandEnvironmentOn(machine).openBackup();
   const latest = await backup?.plan(
     { kind: 'latest', from },
