@@ -93,11 +93,24 @@ export const sizeGuards: readonly Guard[] = [
     guard: 'a healthy member is removed for a replacement only if a node can then join',
     prevents: 'A healthy cluster loses a member, and no node can take its place.',
     file: 'src/cluster/membership/change-membership.ts',
-    find: 'if (member === undefined) return null;',
-    without: 'if (member === undefined || member.id !== "") return null;',
+    find: 'if (member === undefined) return checked;',
+    without: 'if (member === undefined || member.id !== "") return checked;',
     caughtBy: {
       file: 'test/unit/cluster/membership/change-membership.test.ts',
       test: 'S27: is refused if a join is known to fail',
+    },
+  },
+  {
+    id: 'S25-health-after-join-check',
+    rule: 'S25',
+    guard: 'the members are observed again after the check that a node can join',
+    prevents: 'A healthy member is removed although another one has failed meanwhile.',
+    file: 'src/cluster/membership/change-membership.ts',
+    find: 'refusal === null ? checkChange(change, work)',
+    without: 'refusal === null ? checked',
+    caughtBy: {
+      file: 'test/unit/cluster/membership/change-membership.test.ts',
+      test: 'S25: is refused if another member fails during the check of the join',
     },
   },
 ];

@@ -83,16 +83,24 @@ export function replaceMember(
   });
 }
 
-async function applyChange(change: MembershipChange, work: LockedWork): Promise<ChangeOutcome> {
-  const { leader, ...observed } = await observe(work, observeOptionsFor(change));
+interface Checked extends Observed {
+  readonly refusal: Refusal | null;
+}
+
+async function checkChange(change: MembershipChange, work: LockedWork): Promise<Checked> {
+  const observed = await observe(work, observeOptionsFor(change));
   const evidence = {
     ...observed.evidence,
     ...(await checkTermination(change, observed.evidence, work)),
-    ...(await recentDiskLosses(change, leader, work)),
+    ...(await recentDiskLosses(change, observed.leader, work)),
   };
-  const refusal =
-    refuseChange(change, evidence, work.deps.policy) ??
-    (await refuseReplacement(change, observed, work));
+  return { ...observed, evidence, refusal: refuseChange(change, evidence, work.deps.policy) };
+}
+
+async function applyChange(change: MembershipChange, work: LockedWork): Promise<ChangeOutcome> {
+  const checked = await checkChange(change, work);
+  const { evidence, leader, refusal } =
+    checked.refusal === null ? await checkReplacement(change, checked, work) : checked;
   const paused = evidence.pause && ({ isPaused: true } as const);
   if (refusal !== null) return { kind: 'refused', refusal, ...paused };
   const leaderChange =
@@ -121,17 +129,21 @@ async function checkNoneLeft(before: MemberList, { deps, bounds }: LockedWork): 
 }
 
 /** S27: a healthy member leaves for a replacement only if a node can then join. */
-async function refuseReplacement(
+async function checkReplacement(
   change: MembershipChange,
-  { evidence, found }: Omit<Observed, 'leader'>,
-  { deps: { endpoints, ownNode }, bounds }: LockedWork,
-): Promise<Refusal | null> {
-  if (change.kind !== 'remove' || change.ground.kind !== 'ordered') return null;
+  checked: Checked,
+  work: LockedWork,
+): Promise<Checked> {
+  if (change.kind !== 'remove' || change.ground.kind !== 'ordered') return checked;
+  const { evidence, found } = checked;
   const member = replacedMember(change.memberId, evidence);
-  if (member === undefined) return null;
+  if (member === undefined) return checked;
+  const { endpoints, ownNode } = work.deps;
   const nodes = [...evidence.peers, ...(ownNode ? [ownNode()] : [])];
-  const probe = { endpoints, callOptions: bounds, mayReturn: true, nodes };
-  return refuseFailingJoin(member, { ...evidence, found }, probe);
+  const probe = { endpoints, callOptions: work.bounds, mayReturn: true, nodes };
+  const refusal = await refuseFailingJoin(member, { ...evidence, found }, probe);
+  // S25: that check can take seconds, in which another member may have failed.
+  return refusal === null ? checkChange(change, work) : { ...checked, refusal };
 }
 
 /** S23: adds the known cause to etcd's refusal of a new member. */

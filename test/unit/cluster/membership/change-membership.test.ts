@@ -271,7 +271,11 @@ describe('a membership change', () => {
   });
 
   describe('that removes a healthy member for a replacement', () => {
-    const replace = async (etcd: Partial<EtcdEndpoint>, unreachable: readonly string[] = []) => {
+    const replace = async (
+      etcd: Partial<EtcdEndpoint>,
+      unreachable: readonly string[] = [],
+      prepare?,
+    ) => {
       // The cluster record accepts only hexadecimal IDs.
       const leaving = [{ id: 'cc', name: 'c', mayReturn: true }] as const;
       const before = { ...two, members: [...two.members, { ...member('c'), id: 'cc' }] };
@@ -281,6 +285,7 @@ describe('a membership change', () => {
       });
       const versions = async () => ({ cluster: '3.6.0' });
       Object.assign(deps.endpoint, { versions, ...etcd });
+      prepare?.(deps);
       const running = { status: 'running', data: 'readable' } as const;
       const peers = ['b', 'c'].map((name) => peer(name, { ...running, unreachable }));
       const change = { kind: 'remove', memberId: 'cc', ground: { kind: 'ordered' } } as const;
@@ -292,6 +297,18 @@ describe('a membership change', () => {
     test('is made if a node could join, even without HTTP', async () => {
       expect((await replace({})).asked).toEqual(['remove cc']);
       expect((await replace({ versions: failing('no-http') })).asked).toEqual(['remove cc']);
+    });
+
+    test('S25: is refused if another member fails during the check of the join', async () => {
+      const result = await replace({}, [], ({ endpoint, endpoints }) => {
+        endpoint.versions = async () => {
+          endpoints.at(clientUrlOf('b')).status = failing('unreachable');
+          endpoint.raftProgress = async () => raftSamples({ ma: 1_002, mb: 990, cc: 1_002 }).first;
+          return { cluster: '3.6.0' };
+        };
+      });
+      const refusal = { rule: 'S25' };
+      expect(result).toMatchObject({ asked: [], outcome: { kind: 'refused', refusal } });
     });
 
     test('S27: is refused if a join is known to fail', async () => {
