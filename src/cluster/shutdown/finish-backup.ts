@@ -15,12 +15,13 @@ import { requireBackupStore } from '../backup/require-backup-store.ts';
 import type { DiskHost } from '../disk/host.ts';
 import type { NodeResources } from '../shared/resources.ts';
 import { firstSnapshotOf } from './first-snapshot.ts';
-import type {
-  BackupEnd,
-  HasShutdownHost,
-  ShutdownHost,
-  SnapshotBase,
-  StoppedData,
+import {
+  BackupAheadError,
+  type BackupEnd,
+  type HasShutdownHost,
+  type ShutdownHost,
+  type SnapshotBase,
+  type StoppedData,
 } from './host.ts';
 import { reportedPosition } from './reported-position.ts';
 
@@ -110,14 +111,24 @@ interface Finishing {
  * Continues the change log, which keeps every revision restorable. A snapshot is the fallback.
  * Returns why the backup still lacks writes, or null.
  */
-async function storeLastWrites(finishing: Finishing): Promise<string | null> {
+function storeLastWrites(finishing: Finishing): Promise<string | null> {
+  return compareAndStore(finishing).catch((error: unknown) => {
+    if (error instanceof BackupAheadError) return compareAndStore(finishing, { isRetry: true });
+    throw error;
+  });
+}
+
+async function compareAndStore(
+  finishing: Finishing,
+  retry: Pick<SnapshotBase, 'isRetry'> = {},
+): Promise<string | null> {
   const { resources, host, data, owner, signal } = finishing;
   const outcome = await continueLog(finishing);
   if ('problem' in outcome) return outcome.problem;
   if (await clusterServes(finishing)) return othersServe;
   const run = resources.host.runs?.runOf(owner.endpoint)?.id;
   const memberId = (await resources.host.readIdentity())?.memberId;
-  await host.saveStoppedData({ ...outcome.snapshotBase, run, memberId }, signal);
+  await host.saveStoppedData({ ...outcome.snapshotBase, ...retry, run, memberId }, signal);
   finishing.onProgress({ storedRevision: data.revision });
   return null;
 }

@@ -34,6 +34,8 @@ export type SnapshotBase = (
   /** The ID of the etcd process that has stopped. Its peers then need no comparison (S35). */
   readonly run?: string | undefined;
   readonly memberId?: string | null | undefined;
+  /** The caller has compared again after a `BackupAheadError`, and still wants the snapshot. */
+  readonly isRetry?: boolean;
 };
 
 /** What a planned stop of etcd needs from a host that has a backup store (S29, S30). */
@@ -49,8 +51,15 @@ export interface ShutdownHost {
   readonly history: StoppedHistory;
   /** Tells whether the log has changes after this entry that only a snapshot would store. */
   needsSnapshotAfter(raftIndex: number): Promise<boolean>;
-  /** Stores the database of the stopped member as the next snapshot of its lineage. */
+  /** Stores the stopped member's database as the next snapshot. May throw `BackupAheadError`. */
   saveStoppedData(base: SnapshotBase, signal: AbortSignal): Promise<void>;
+}
+
+/** Another member has stored later writes since this one decided to store a snapshot. */
+export class BackupAheadError extends Error {
+  constructor() {
+    super('The backup has a later revision than this member.');
+  }
 }
 
 /** The end of a lineage's backup. */

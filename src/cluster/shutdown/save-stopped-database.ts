@@ -11,7 +11,7 @@ import type { OpenSnapshots } from '../backup/open-snapshots.ts';
 import type { SaveEnvironment } from '../backup/snapshots/save-snapshot.ts';
 import type { SnapshotSource } from '../backup/snapshots/snapshot-source.ts';
 import { storeSnapshot } from '../backup/snapshots/store-snapshot.ts';
-import type { SnapshotBase } from './host.ts';
+import { BackupAheadError, type SnapshotBase } from './host.ts';
 
 /** The database of an etcd that has stopped. */
 export interface StoppedDatabase extends Pick<SnapshotSource, 'stream'> {
@@ -51,6 +51,10 @@ export async function saveStoppedDatabase(
     ...(newest?.record ?? startOfLineage),
     ...(differ && { raftTerm: 1, raftIndex: 0 }),
   };
+  const stored = await storedPast(base, snapshots, signal);
+  // S38: the judge would take this member's lower revision for a revert, and dispute the backup.
+  const isBehind = database.revision < (stored.storedEnd?.point.revision ?? 0);
+  if (isBehind && !differ && !base.isRetry) throw new BackupAheadError();
   await storeSnapshot(snapshots, {
     source: sourceOf(database, previous),
     describe: {
@@ -67,7 +71,7 @@ export async function saveStoppedDatabase(
     // Compare only with this snapshot. A later one from another member does not mean a rollback.
     past: { newest, isInDoubt: false, changes: { upTo: 0, differ } },
     run: base.run,
-    ...(await storedPast(base, snapshots, signal)),
+    ...stored,
     signal,
     wallTime: () => clock.wallTime(),
     ...environment,
