@@ -253,7 +253,7 @@ export const disputeGuards: readonly Guard[] = [
     guard: 'the snapshot of a stopped member is judged too',
     prevents: 'A shutdown makes damaged data the newest backup.',
     file: 'src/cluster/shutdown/save-stopped-database.ts',
-    find: '...(await storedPast(base, snapshots, signal)),',
+    find: '...stored,',
     without: '',
     caughtBy: { file, test: 'a stopped member' },
   },
