@@ -1,6 +1,10 @@
 import { historyOf } from '../../../../machines/backup/graph/histories.ts';
 import { recentRollBack } from '../../../../machines/backup/graph/rollbacks.ts';
-import { withoutDiverged } from '../../../../machines/backup/planner/doubts.ts';
+import {
+  doubtfulEnds,
+  withoutDiverged,
+  withPendingInDoubt,
+} from '../../../../machines/backup/planner/doubts.ts';
 import { newestIn } from '../../../../machines/backup/planner/runs.ts';
 import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
@@ -67,5 +71,9 @@ async function leadsToOnlyEnd(entry: E2dEntry, backup: BackupReader): Promise<bo
   const used = [plan.entry.id, ...plan.ranges.map(({ snapshotId }) => snapshotId)];
   return history.snapshots
     .flatMap(({ id }) => (used.includes(id) ? [] : (backup.contents.logs.get(id) ?? [])))
-    .every((log) => newestIn(withoutDiverged(log)) <= (plan.revision ?? entry.record.revision));
+    .every(
+      (log) =>
+        doubtfulEnds(withPendingInDoubt(log)).length === 0 &&
+        newestIn(withoutDiverged(log)) <= (plan.revision ?? entry.record.revision),
+    );
 }

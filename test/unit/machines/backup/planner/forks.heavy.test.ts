@@ -254,17 +254,14 @@ test.each([
   expect(onFork).toHaveBeenCalledWith(base.id, isOnOne);
 });
 
-/** The listing hid "GH" after a revert, so the snapshot of "abcdefx" has the same ordinal. */
-async function revertedAfterSnapshots({ store }: Trunk, first = {}) {
-  await store.write(store.snapshotOf('abc', first), 'abc|d');
-  await store.write(store.snapshotOf('abcd'), 'abcd|e');
-  await store.write(store.snapshotOf('abcde'), 'abcde|f|GH');
-  await store.write(store.snapshotOf('abcdefx'), 'abcdefx|yz');
-}
-
 test('S38: an unconfirmed snapshot explains no fork once a later one is confirmed', async () => {
   const built = await trunk();
-  await revertedAfterSnapshots(built, { isUnconfirmed: true });
+  const { store } = built;
+  await store.write(store.snapshotOf('abc', { isUnconfirmed: true }), 'abc|d');
+  await store.write(store.snapshotOf('abcd'), 'abcd|e');
+  await store.write(store.snapshotOf('abcde'), 'abcde|f|GH');
+  // The listing hid "GH" after a revert, so this snapshot has the same ordinal.
+  await store.write(store.snapshotOf('abcdefx'), 'abcdefx|yz');
   const { onFork, refresh } = writerOn(built, 9);
   await refresh();
   expect(onFork).toHaveBeenCalledWith(built.base.id, false);
@@ -287,6 +284,8 @@ describe('S37: the warning about a revert', () => {
 
   test.each([
     ['GH', 'verified'],
+    ['GH', 'unverified'],
+    ['GH', 'pending'],
     ['GHIJKL', 'verified'],
     ['GHIJKL', 'unverified'],
   ] as const)('names no snapshot from after the revert: %s, %s', async (discarded, kind) => {
