@@ -108,6 +108,19 @@ export async function findDigest(
   return log ? storedDigestAt(log, log, revision, source) : null;
 }
 
+/** Tells whether a snapshot has the keys that lead to `end`, which may be in an older one's log. */
+export async function leadsToEnd(
+  record: SnapshotRecord,
+  { snapshot }: StoredEnd,
+  source: SegmentSource,
+): Promise<boolean> {
+  if (snapshot?.id === record.id) return true;
+  const digestFrom = (base: SnapshotRecord) =>
+    findDigest([base], record.revision, source).catch(nullIfDamaged);
+  const own = await digestFrom(record);
+  return own !== null && snapshot !== undefined && own === (await digestFrom(snapshot));
+}
+
 export async function readLineage(
   { catalogue, keys }: StoreView,
   lineage: LineageOrCluster,

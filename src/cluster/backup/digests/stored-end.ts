@@ -27,6 +27,8 @@ export interface StoredEnd {
   readonly run: string | undefined;
   /** The snapshot's digests, if its database holds revisions after `point`. */
   readonly ahead?: DigestRange;
+  /** The snapshot whose change log ends here. */
+  readonly snapshot?: SnapshotRecord;
 }
 
 export async function readLogEnd(
@@ -47,7 +49,8 @@ export async function readLogEnd(
     ? (proof.since ?? { revision, hash, digest: digestAt(proof, revision) })
     : { ...undigested, digest: null };
   const isAhead = ofSnapshot !== null && lastRevisionOfRange(ofSnapshot) > revision;
-  return { point, hash, verified, run: proof?.run, ...(isAhead && { ahead: ofSnapshot }) };
+  const ahead = isAhead && { ahead: ofSnapshot };
+  return { point, hash, verified, run: proof?.run, snapshot: record, ...ahead };
 }
 
 async function recordedProofOf(log: StoredChangeLog, source: SegmentSource): Promise<Proof | null> {

@@ -18,7 +18,12 @@ import { findSentCopies } from '../../../adapters/etcd/probes/known-copies.ts';
 import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
 import { untilAborted } from '../../../adapters/object-stores/retry.ts';
 import { deadline, linkedTo } from '../../../base/clock/deadline.ts';
-import { contradicts, type Objection, readLineage } from '../digests/compare-history.ts';
+import {
+  contradicts,
+  leadsToEnd,
+  type Objection,
+  readLineage,
+} from '../digests/compare-history.ts';
 import type { KeyDigests } from '../digests/key-digests.ts';
 import type { StoredEnd } from '../digests/stored-end.ts';
 import { createSignedMarker } from '../listing/signed-markers.ts';
@@ -150,7 +155,10 @@ export class Arbiter {
       newest &&
       standing.isUnconfirmed &&
       judgement.kind !== 'contradicted' &&
-      confirmsHistory(evidence)
+      confirmsHistory(evidence) &&
+      (await this.#within(storeTimeoutMs, signal, (inTime) =>
+        leadsToEnd(newest, end, { ...stored.source, signal: inTime }),
+      ))
     )
       await createSignedMarker(stored.source.objects, confirmedHistoryKey(newest.id), {
         keys: store.keys,

@@ -742,6 +742,26 @@ test('S38: a history stays confirmed once the members have agreed with it', asyn
   expect(await outcome()).toEqual(continued);
 });
 
+test.each([
+  [stored, true],
+  [damaged, false],
+])('S38: the log of an older snapshot confirms only one that matches it: %j', async (...row) => {
+  const [writes, isConfirmed] = row;
+  const { set, objects, clusterIds, writerAt, entries } = await backedUp(3, { isFirstAlone: true });
+  // Member 1 stores its first snapshot at the same time, so it lists nothing.
+  const listing = vi.spyOn(objects, 'list').mockResolvedValue([]);
+  set(stored, writes.slice(0, 2));
+  clusterIds.splice(0, 3, 'c2', 'c1', 'c2');
+  await writerAt(1).take();
+  listing.mockRestore();
+  set(stored, stored);
+  clusterIds.fill('c1');
+  expect(await writerAt(0, 'first').examine()).toEqual({ kind: 'intact' });
+  const [{ record, isSettled = false }] = await entries();
+  expect(record).toMatchObject({ revision: 3, ordinal: 0, isUnconfirmed: true });
+  expect(isSettled).toBe(isConfirmed);
+});
+
 test('S38: a member that was read still counts when the time for the next is up', async () => {
   const { etcds, writerAt, outcome, reads } = await threeAfter(
     5,
