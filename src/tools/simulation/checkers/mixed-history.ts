@@ -1,7 +1,7 @@
-import { digestAt } from '../../../../machines/backup/digests.ts';
 import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import type { World } from '../world.ts';
 import { segmentsAfterSnapshot } from './change-log.ts';
+import { unprovedSegments } from './unproved-segments.ts';
 
 /**
  * S35: returns the keys of the segments that may continue a change log from writes that a revert
@@ -17,12 +17,8 @@ export function segmentsOfMixedHistory(entry: E2dEntry, world: World): readonly 
       (write) => world.isForgotten(write) && Number(write.revision) <= entry.record.revision,
     );
   if (!hasDiscardedWrites) return [];
-  const later = segments.filter(([, { closedAtMs }]) => world.wasRolledBackBy(closedAtMs));
-  const proofs = [
-    ...[...store.objects.keys()].filter((key) => key.includes(entry.id) && /-verified-/.test(key)),
-    ...later
-      .filter(([, { proof, changes }]) => proof && digestAt(proof, changes.at(-1)?.revision ?? 0))
-      .map(([key]) => key),
-  ];
-  return later.map(([key]) => key).filter((key) => proofs.every((proof) => proof < key));
+  const unproved = unprovedSegments(store);
+  return segments
+    .filter(([key, { closedAtMs }]) => unproved.has(key) && world.wasRolledBackBy(closedAtMs))
+    .map(([key]) => key);
 }
