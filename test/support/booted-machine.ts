@@ -77,7 +77,9 @@ export class BootedMachine {
   /** Copies parts of a directory to the machine, which has its own `/tmp` and cannot see ours. */
   async copyParts(from: string, parts: readonly string[], to: string): Promise<void> {
     // A release that was built earlier has hundreds of megabytes.
-    const excluded = ['*.map', 'dist/release', 'dist/rehearsal'].map((one) => `--exclude=${one}`);
+    const excluded = ['*.map', 'dist/release', 'dist/rehearsal', 'dist/src/cli-tuned'].map(
+      (one) => `--exclude=${one}`,
+    );
     const packed = execFileSync('tar', ['-c', ...excluded, '-C', from, ...parts], {
       maxBuffer: 2 ** 28,
     });

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
+import { buildFor } from './built-program.ts';
 import { s3TestStore } from './shelf.ts';
 
-const built = resolve(import.meta.dirname, '../../dist/src/cli');
 const commands = [
   'status',
   'cluster show',
@@ -16,10 +16,15 @@ const commands = [
  * only the code that runs without etcd. This adds what a real node and its commands compile.
  */
 export default async function prepareCodeCache(): Promise<void> {
-  const runtime = process.env['TEST_FAULTS_NODE'];
+  const tuned = process.env['TEST_FAULTS_NODE'];
   // Several projects of one run list this setup.
-  if (runtime === undefined || process.env['TEST_CODE_CACHE_READY'] !== undefined) return;
+  if (tuned === undefined || process.env['TEST_CODE_CACHE_READY'] !== undefined) return;
   process.env['TEST_CODE_CACHE_READY'] = '1';
+  await Promise.all([...new Set([tuned, process.execPath])].map(extendCodeCache));
+}
+
+async function extendCodeCache(runtime: string): Promise<void> {
+  const built = buildFor(runtime);
   // Its certificates depend on the etcd version, which is unknown when Vitest loads this file.
   const { TestCluster } = await import('./cluster.ts');
   const { server, shelf } = await s3TestStore();

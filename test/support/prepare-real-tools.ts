@@ -1,11 +1,12 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { EtcdBinaries } from '../../src/adapters/etcd/binaries/etcd-binaries.ts';
 import { supportOf } from '../../src/adapters/etcd/binaries/etcd-version.ts';
 import { findEtcd } from '../../src/adapters/etcd/binaries/find.ts';
 import { installEtcd } from '../../src/adapters/etcd/binaries/install.ts';
 import { progressLines } from '../../src/adapters/etcd/binaries/progress-lines.ts';
+import { buildFor } from './built-program.ts';
 import { defaultEtcdVersion } from './etcd-versions.ts';
 import { testCacheHome } from './isolation.ts';
 
@@ -23,8 +24,13 @@ export default async function prepareRealTools(): Promise<void> {
   process.env['TEST_ETCD_VERSION'] = version;
   const notes = warnings.map((warning) => ` ${warning}`).join('');
   process.stderr.write(`Tests run etcd ${version} of ${dir}.${notes}\n`);
-  // A code cache serves only one set of V8 options, so it goes to the most frequent processes.
-  build(process.env['TEST_FAULTS_NODE'] ?? process.execPath);
+  const tuned = process.env['TEST_FAULTS_NODE'] ?? process.execPath;
+  if (tuned !== process.execPath) {
+    build(tuned);
+    rmSync(buildFor(tuned), { recursive: true, force: true });
+    cpSync(buildFor(process.execPath), buildFor(tuned), { recursive: true });
+  }
+  build(process.execPath);
   process.env['TEST_TOOLS_READY'] = '1';
 }
 

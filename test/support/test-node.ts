@@ -15,14 +15,15 @@ import {
   processesIn,
   signal,
 } from '../../src/tools/playground/processes.ts';
+import { buildFor } from './built-program.ts';
 import { type ClientFiles, registerTlsEndpoint } from './client-access.ts';
 import { underLoad } from './deadline-under-load.ts';
 import { EtcdGateway } from './etcd-gateway.ts';
 import { waitUntil } from './wait-until.ts';
 
-const main = resolve(import.meta.dirname, '../../dist/src/cli/main.js');
-/** The Node.js that runs the e2d under test. CI gives the fault tests a newer one. */
+/** The Node.js that runs the e2d under test. CI gives the fault tests one with V8 options. */
 export const testedRuntime = process.env['TEST_E2D_NODE'] ?? process.execPath;
+const main = join(buildFor(testedRuntime), 'main.js');
 /** The command that runs the e2d under test: the build, or the single binary in `E2D_BIN`. */
 export const testedE2d: readonly string[] =
   process.env['E2D_BIN'] === undefined ? [testedRuntime, main] : [resolve(process.env['E2D_BIN'])];

@@ -5,12 +5,13 @@ import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { partitionBlocker } from '../../../src/tools/playground/network.ts';
 import { expectAlerts } from '../../support/alerts.ts';
+import { buildFor } from '../../support/built-program.ts';
 import { printed } from '../../support/printed-blocks.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { childEnvironment, testedRuntime } from '../../support/test-node.ts';
 
 const projectDir = resolve(import.meta.dirname, '../../..');
-const main = join(projectDir, 'dist/src/cli/main.js');
+const main = join(buildFor(testedRuntime), 'main.js');
 const machine = join(projectDir, 'test/support/printed-machine.sh');
 const awaitStatus = join(projectDir, 'test/support/await-status.mjs');
 
