@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import type { HistoryVerdict } from '../../../../src/cluster/backup/digests/compare-history.ts';
 import { finishBackup } from '../../../../src/cluster/shutdown/finish-backup.ts';
+import { BackupAheadError } from '../../../../src/cluster/shutdown/host.ts';
 import { recordShutdown } from '../../../../src/cluster/shutdown/record-shutdown.ts';
 import { VirtualClock } from '../../../support/virtual-clock.ts';
 
@@ -80,6 +81,22 @@ test.each([
     expect(await run()).toMatchObject({ revision: 120, ...result });
   },
 );
+
+test.each([
+  [130, 1],
+  [110, 2],
+])('S38: a member at 120 compares again if the backup reaches %i', async (revision, saves) => {
+  const { run, saveStoppedData, readBackupEnd, endAt } = stopped({
+    verdict: 'same',
+    revision: 120,
+  });
+  saveStoppedData.mockImplementationOnce(async () => {
+    readBackupEnd.mockResolvedValue(endAt(revision, 0));
+    throw new BackupAheadError();
+  });
+  expect(await run()).toMatchObject({ storedRevision: Math.max(revision, 120) });
+  expect(saveStoppedData).toHaveBeenCalledTimes(saves);
+});
 
 test.each<Given>([
   { verdict: 'different' },
