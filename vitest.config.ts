@@ -83,9 +83,9 @@ const computing: Project = {
   ...queue(1, Math.min(availableParallelism(), 5), 'test/support/property-seed.ts'),
   execArgv: largeHeap,
 };
-/** Clusters mostly wait. Four fill two slow cores, and more would only poll for longer. */
+/** Three cluster files nearly fill two slow cores. With a fourth, they all only poll for longer. */
 const clusters: Project = {
-  ...queue(2, Number(process.env['TEST_CLUSTER_FILES'] ?? 4), 'test/support/timer-slack.ts'),
+  ...queue(2, Number(process.env['TEST_CLUSTER_FILES'] ?? 3), 'test/support/timer-slack.ts'),
   // These processes stay small, so early garbage collection gains nothing.
   execArgv: ['--initial-old-space-size=256', '--no-memory-reducer', '--no-parallel-scavenge'],
 };
