@@ -63,7 +63,13 @@ export class FuzzFailure extends Error {
 }
 
 setFlagsFromString('--expose-gc');
-const collectGarbage = runInNewContext('gc') as () => void;
+const gc = runInNewContext('gc') as () => void;
+
+/** V8 frees dead buffers in the background, and counts them until the next collection. */
+function collectGarbage(): void {
+  gc();
+  gc();
+}
 
 const minInputs = 20;
 const hangTimeoutMs = 10_000;
