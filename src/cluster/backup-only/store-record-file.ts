@@ -1,9 +1,8 @@
 import { join } from 'node:path';
 import { z } from 'zod';
-import { readSmallFile } from '../../adapters/etcd/data-dir/small-file.ts';
+import { readSmallFileIfPresent } from '../../adapters/etcd/data-dir/small-file.ts';
 import { jsonOrNull } from '../../base/errors/json-or-null.ts';
 import { writeFileAtomically } from '../../base/files/atomic-file.ts';
-import { nullIfMissing } from '../../base/files/missing.ts';
 import type { StoreRecord } from '../backup/listing/store-record.ts';
 
 /** It leaves out the revision, which only a restore needs, and which changes all the time. */
@@ -22,7 +21,7 @@ const recordSchema = z.object({
 export function storeRecordIn(stateDir: string): Omit<StoreRecord, 'missingMount'> {
   const path = join(stateDir, 'backup-store.json');
   const read = async () => {
-    const text = await readSmallFile(path).catch(nullIfMissing);
+    const text = await readSmallFileIfPresent(path);
     return recordSchema.safeParse(jsonOrNull(text ?? '')).data ?? null;
   };
   return {

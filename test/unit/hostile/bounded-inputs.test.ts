@@ -1,4 +1,4 @@
-import { rm, writeFile } from 'node:fs/promises';
+import { appendFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { StateValue } from 'xstate';
@@ -7,7 +7,7 @@ import { readBoltFile } from '../../../src/adapters/etcd/data-dir/bolt-file.ts';
 import { readIdentity } from '../../../src/adapters/etcd/data-dir/identity-file.ts';
 import { readSmallFile } from '../../../src/adapters/etcd/data-dir/small-file.ts';
 import { acquireStateLock } from '../../../src/adapters/etcd/data-dir/state-lock.ts';
-import { readPidFile } from '../../../src/adapters/etcd/process/pid-file.ts';
+import { readPidFile, writePidFile } from '../../../src/adapters/etcd/process/pid-file.ts';
 import { storeError } from '../../../src/adapters/object-stores/store-error.ts';
 import { badConfig } from '../../../src/base/config/bad-config.ts';
 import { fromFile } from '../../../src/base/config/config-file.ts';
@@ -94,16 +94,30 @@ describe('a configuration', () => {
 });
 
 describe('a file in the state directory', () => {
-  const readers = [
-    ['identity.json', () => readIdentity(directory)],
-    ['etcd.pid', () => readPidFile(directory)],
-    ['e2d.lock', () => acquireStateLock(directory)],
-  ] as const;
+  test('identity.json is not read if it is far too long', async () => {
+    await writeFile(join(directory, 'identity.json'), `"${' '.repeat(2 ** 20)}"`);
+    await expect(readIdentity(directory)).rejects.toThrow(
+      '1048578 bytes exceeds the limit of 1048576',
+    );
+    await rm(join(directory, 'identity.json'));
+  });
 
-  test.each(readers)('%s is not read if it is far too long', async (name, read) => {
-    await writeFile(join(directory, name), `"${' '.repeat(2 ** 20)}"`);
-    await expect(read()).rejects.toThrow('1048578 bytes exceeds the limit of 1048576');
-    await rm(join(directory, name));
+  test('etcd.pid is damaged if it is far too long, and is not read', async () => {
+    const launch = { exe: '/e', name: 'a', dataDir: '/d', clientUrl: 'u', version: '3.6.14' };
+    await writePidFile(directory, { ...launch, pid: 1, startTime: '1', bootId: 'b', logOffset: 0 });
+    expect(await readPidFile(directory)).toMatchObject(launch);
+    await appendFile(join(directory, 'etcd.pid'), ' '.repeat(2 ** 20));
+    expect(await readPidFile(directory)).toBe('damaged');
+    await rm(join(directory, 'etcd.pid'));
+  });
+
+  test('e2d.lock is taken over if it is far too long, and is not read', async () => {
+    const { path } = await acquireStateLock(directory);
+    await expect(acquireStateLock(directory)).rejects.toThrow('in use by another e2d');
+    await appendFile(path, ' '.repeat(2 ** 20));
+    const lock = await acquireStateLock(directory);
+    await expect(acquireStateLock(directory)).rejects.toThrow('in use by another e2d');
+    await lock.release();
   });
 
   test('of any other kind has the same size limit', async () => {

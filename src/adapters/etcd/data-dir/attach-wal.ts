@@ -22,7 +22,7 @@ import {
   timeInName,
   walOwnerFile,
 } from './member-layout.ts';
-import { readSmallFile } from './small-file.ts';
+import { readSmallFileIfPresent } from './small-file.ts';
 import { isSamePath, linkedWalsIn, readWalDirRecord, recordWalInUse } from './wal-dir-record.ts';
 import { readLogEnd, restoredTerm } from './wal-end.ts';
 import { readWalFiles } from './wal-files.ts';
@@ -81,7 +81,7 @@ function nullIfInvalid(error: unknown): null {
 const ownerSchema = z.object({ memberId: z.string(), clusterId: z.string() });
 
 async function readRecordedOwner(member: string): Promise<DataOwner | null> {
-  const text = await readSmallFile(join(member, walOwnerFile)).catch(nullIfMissing);
+  const text = await readSmallFileIfPresent(join(member, walOwnerFile));
   return ownerSchema.safeParse(jsonOrNull(text ?? '')).data ?? null;
 }
 

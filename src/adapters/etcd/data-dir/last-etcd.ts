@@ -2,10 +2,9 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { jsonOrNull } from '../../../base/errors/json-or-null.ts';
 import { writeFileAtomically } from '../../../base/files/atomic-file.ts';
-import { nullIfMissing } from '../../../base/files/missing.ts';
 import { readPidFile } from '../process/pid-file.ts';
 import { dataFingerprintOf } from './data-fingerprint.ts';
-import { readSmallFile } from './small-file.ts';
+import { readSmallFileIfPresent } from './small-file.ts';
 
 const versionSchema = z.string().regex(/^\d+\.\d+\.\d+$/);
 const schema = z.object({
@@ -35,7 +34,7 @@ export async function writeLastEtcd(
 /** Records the version of a running etcd, unless its launch already did. */
 export async function ensureLastEtcd(stateDir: string, version: string): Promise<void> {
   if (!versionSchema.safeParse(version).success) return;
-  const text = await readSmallFile(pathIn(stateDir)).catch(nullIfMissing);
+  const text = await readSmallFileIfPresent(pathIn(stateDir));
   if (parse(text ?? '')?.version !== version) await writeLastEtcd(stateDir, version);
 }
 
@@ -45,7 +44,7 @@ export async function ensureLastEtcd(stateDir: string, version: string): Promise
  * but cannot be read.
  */
 export async function readLastEtcd(stateDir: string, dataDir?: string): Promise<string | null> {
-  const text = await readSmallFile(pathIn(stateDir)).catch(nullIfMissing);
+  const text = await readSmallFileIfPresent(pathIn(stateDir));
   if (text === null) {
     // Older e2d versions wrote only the pid file, and only while etcd was running.
     const running = await readPidFile(stateDir);

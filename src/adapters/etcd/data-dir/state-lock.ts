@@ -9,7 +9,7 @@ import { jsonOrNull } from '../../../base/errors/json-or-null.ts';
 import { nullIfMissing } from '../../../base/files/missing.ts';
 import { identifyProcess, isSameProcessAlive } from '../process/proc.ts';
 import { ensureStateDir } from './ensure-data-dir.ts';
-import { readSmallFile } from './small-file.ts';
+import { readSmallFileIfPresent } from './small-file.ts';
 
 const holderSchema = z.object({
   pid: z.int().positive(),
@@ -68,12 +68,12 @@ export async function acquireStateLock(stateDir: string): Promise<StateLock> {
 
 /** Tells whether a running process holds the lock. Changes nothing. */
 export async function isStateLockHeld(stateDir: string): Promise<boolean> {
-  const holder = parseHolder((await readOrNull(join(stateDir, 'e2d.lock'))) ?? '');
+  const holder = parseHolder((await readSmallFileIfPresent(join(stateDir, 'e2d.lock'))) ?? '');
   return holder !== null && (await isSameProcessAlive(holder));
 }
 
 async function release(path: string, text: string, releasedPath: string): Promise<void> {
-  if ((await readOrNull(path)) === text) await renameIfExists(path, releasedPath);
+  if ((await readSmallFileIfPresent(path)) === text) await renameIfExists(path, releasedPath);
 }
 
 function releasedLockPath(stateDir: string): string {
@@ -96,7 +96,7 @@ async function writeTempLock(tempPath: string, text: string, releasedPath: strin
 
 /** Throws if the holder is alive. Otherwise removes the lock, if it is still the stale one. */
 async function clearIfStale(path: string, stateDir: string, stalePath: string): Promise<void> {
-  const content = await readOrNull(path);
+  const content = await readSmallFileIfPresent(path);
   if (content === null) return;
   const holder = parseHolder(content);
   if (holder !== null && (await isSameProcessAlive(holder))) {
@@ -107,7 +107,7 @@ async function clearIfStale(path: string, stateDir: string, stalePath: string): 
       : alreadyRunning(stateDir, `process ${holder.pid}`);
   }
   if (!(await renameIfExists(path, stalePath))) return;
-  if ((await readOrNull(stalePath)) === content) {
+  if ((await readSmallFileIfPresent(stalePath)) === content) {
     await renameIfExists(stalePath, releasedLockPath(stateDir));
     return;
   }
@@ -138,10 +138,6 @@ async function linkIfAbsent(from: string, to: string): Promise<boolean> {
     if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
     throw error;
   }
-}
-
-async function readOrNull(path: string): Promise<string | null> {
-  return readSmallFile(path).catch(nullIfMissing);
 }
 
 function alreadyRunning(stateDir: string, holder: string): E2dError {

@@ -7,7 +7,7 @@ import { nullIfMissing } from '../../../base/files/missing.ts';
 import { realPathOf } from '../../../base/files/mounts.ts';
 import { linkedWalOf, nestedWalName, placedWalName, walDirAround } from './member-layout.ts';
 import { movedAsideAt } from './move-aside.ts';
-import { readSmallFile } from './small-file.ts';
+import { readSmallFileIfPresent } from './small-file.ts';
 
 /** Names the WAL that was last in use, and its data dir. It outlives the loss of the data disk. */
 const recordSchema = z.object({ dataDir: z.string(), wal: z.string() });
@@ -19,7 +19,7 @@ export function walDirRecordIn(walDir: string): string {
 
 /** Returns the record with absolute paths, or null if there is none. */
 export async function readWalDirRecord(walDir: string): Promise<WalDirRecord | null> {
-  const text = await readSmallFile(walDirRecordIn(walDir)).catch(nullIfMissing);
+  const text = await readSmallFileIfPresent(walDirRecordIn(walDir));
   const record = recordSchema.safeParse(jsonOrNull(text ?? '')).data;
   return record === undefined ? null : { ...record, wal: join(walDir, record.wal) };
 }

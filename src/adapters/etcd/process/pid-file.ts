@@ -3,8 +3,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { jsonOrNull } from '../../../base/errors/json-or-null.ts';
 import { writeFileAtomically } from '../../../base/files/atomic-file.ts';
-import { nullIfMissing } from '../../../base/files/missing.ts';
-import { readSmallFile } from '../data-dir/small-file.ts';
+import { readSmallFile, readSmallFileIfPresent } from '../data-dir/small-file.ts';
 
 const pidFileSchema = z.object({
   pid: z.int().positive(),
@@ -81,7 +80,7 @@ export async function writePidFile(stateDir: string, record: EtcdPidFile): Promi
 
 /** Returns null if there is no pid file, and `damaged` if it is invalid. */
 export async function readPidFile(stateDir: string): Promise<EtcdPidFile | 'damaged' | null> {
-  const text = await readSmallFile(pidFilePath(stateDir)).catch(nullIfMissing);
+  const text = await readSmallFileIfPresent(pidFilePath(stateDir));
   if (text === null) return null;
   return pidFileSchema.safeParse(jsonOrNull(text)).data ?? 'damaged';
 }
