@@ -99,9 +99,9 @@ function rollBackWarning(rollBack: RollBack | null, mayBeForked: boolean): strin
   if (mayBeForked) {
     return (
       `${event}; the discarded writes are only in the backup store; run ` +
-      '"e2d snapshot list --ranges": of the ranges whose revisions overlap, the one with the ' +
-      'earliest TO time usually has them; export that range to check, because a restore discards ' +
-      'all writes since the revert'
+      '"e2d snapshot list --ranges", and look in the last ranges before that time; if their ' +
+      'revisions overlap, start with the earliest TO time; export a range to check it, because a ' +
+      'restore discards all writes since the revert'
     );
   }
   const { id, record } = rollBack.abandoned;

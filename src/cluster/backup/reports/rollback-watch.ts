@@ -59,7 +59,7 @@ export class RollbackWatch {
   }
 }
 
-/** Tells whether `ID@latest` of this snapshot can be restored, and its history has no other end. */
+/** Tells whether `ID@latest` of this snapshot can be restored, and omits nothing of its history. */
 async function leadsToOnlyEnd(entry: E2dEntry, backup: BackupReader): Promise<boolean> {
   const requester = { lineages: [], etcdVersion: anyEtcdVersion };
   const history = historyOf(entry, backup.listing.entries);
@@ -67,13 +67,15 @@ async function leadsToOnlyEnd(entry: E2dEntry, backup: BackupReader): Promise<bo
   if ((await backup.branches(history, requester)).length > 1) return false;
   const plan = await backup.plan({ kind: 'latest', from: entry.id }, requester);
   if (plan.kind === 'refusal') return false;
-  // Unverified changes cannot be compared, so they form no branch.
+  // Unverified changes form no branch, and a restore of a history that has ended leaves them out.
   const used = [plan.entry.id, ...plan.ranges.map(({ snapshotId }) => snapshotId)];
-  return history.snapshots
-    .flatMap(({ id }) => (used.includes(id) ? [] : (backup.contents.logs.get(id) ?? [])))
-    .every(
-      (log) =>
-        doubtfulEnds(withPendingInDoubt(log)).length === 0 &&
-        newestIn(withoutDiverged(log)) <= (plan.revision ?? entry.record.revision),
+  return history.snapshots.every(({ id }) => {
+    const log = backup.contents.logs.get(id);
+    if (log === undefined) return true;
+    if (used.includes(id)) return doubtfulEnds(log).length === 0;
+    return (
+      doubtfulEnds(withPendingInDoubt(log)).length === 0 &&
+      newestIn(withoutDiverged(log)) <= (plan.revision ?? entry.record.revision)
     );
+  });
 }

@@ -297,6 +297,15 @@ describe('S37: the warning about a revert', () => {
     expect(await watchAfterRevert(built)()).toBe(listRanges);
   });
 
+  test('names no restore that would leave out unverified writes', async () => {
+    const built = await trunk();
+    const { store, base } = built;
+    await store.write(base, 'abc|def');
+    await store.write(base, 'abcdef|GH', 'unverified');
+    expect(await watchAfterRevert(built)()).toBe(listRanges);
+    expect(await built.stateAt(`${base.id}@latest`)).toBe('abcdef');
+  });
+
   test('names the discarded writes only while the change logs show no fork', async () => {
     const built = await trunk();
     await built.store.write(built.base, 'abc|defGH');
