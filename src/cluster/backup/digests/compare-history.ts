@@ -108,17 +108,25 @@ export async function findDigest(
   return log ? storedDigestAt(log, log, revision, source) : null;
 }
 
-/** Tells whether a snapshot has the keys that lead to `end`, which may be in an older one's log. */
+/**
+ * Tells whether a snapshot has the keys that lead to `end`, which may be in an older one's log.
+ * Null if a digest is missing.
+ */
 export async function leadsToEnd(
   record: SnapshotRecord,
   { snapshot }: StoredEnd,
   source: SegmentSource,
-): Promise<boolean> {
+): Promise<boolean | null> {
   if (snapshot?.id === record.id) return true;
-  const digestFrom = (base: SnapshotRecord) =>
-    findDigest([base], record.revision, source).catch(nullIfDamaged);
-  const own = await digestFrom(record);
-  return own !== null && snapshot !== undefined && own === (await digestFrom(snapshot));
+  const compare = async () => {
+    const own = proofOfSnapshot(record, source.keys);
+    if (own === null || snapshot === undefined) return null;
+    // A snapshot that was taken during writes has revisions after that of its record.
+    const revision = lastRevisionOfRange(own);
+    const stored = await findDigest([snapshot], revision, source);
+    return stored === null ? null : stored === digestAt(own, revision);
+  };
+  return compare().catch(nullIfDamaged);
 }
 
 export async function readLineage(

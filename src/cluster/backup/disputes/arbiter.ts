@@ -9,7 +9,15 @@ import {
   type Measurement,
   type NewHistory,
 } from '../../../../machines/backup/disputes.ts';
-import { type Dispute, standingOf } from '../../../../machines/backup/graph/open-dispute.ts';
+import { snapshotsOf } from '../../../../machines/backup/graph/graph.ts';
+import {
+  type Dispute,
+  isStillUnconfirmed,
+  type LineageOrCluster,
+  lineageNamed,
+  standingOf,
+} from '../../../../machines/backup/graph/open-dispute.ts';
+import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
 import { confirmedHistoryKey } from '../../../../machines/backup/verdict-records.ts';
 import { loadingMs } from '../../../../machines/database-time.ts';
 import type { MemberId } from '../../../../machines/facts.ts';
@@ -133,7 +141,7 @@ export class Arbiter {
     this.verdicts.note(store.catalogue.lastListing);
     if (!stored.end?.verified.digest) return null;
     const end = verifiedPartOf(stored.end);
-    const standing = standingOf(stored.entries, request.lineage ?? seat);
+    const standing = await this.#standingAt(end, stored.entries, request.lineage ?? seat, signal);
     const hasNothingNew = (all: readonly Measurement[]) =>
       suspectIds.length > 0 &&
       all.length >= suspectIds.length &&
@@ -337,13 +345,34 @@ export class Arbiter {
       finding === 'differs' &&
       !hasOtherKeys &&
       keys?.at(verified.revision) === (verified.digest ?? '');
-    const evidence = { ...standingOf(listing?.entries ?? [], seat), ...found, hasVerifiedKeys };
+    const standing = await this.#standingAt(end, listing?.entries ?? [], seat, signal);
+    const evidence = { ...standing, ...found, hasVerifiedKeys };
     const judgement = await this.#judge(evidence, inquiry);
     const isSource =
       judgement.kind === 'contradicted' && judgement.sourceIds.includes(own.memberId);
     this.#last = isSource ? { url: endpoint.url, hash: end.verified.hash, evidence } : null;
     if (!isSource) throw new DamagedMemberError(endpoint.url);
     return evidence;
+  }
+
+  /** The newest snapshot does not vouch for the log of an older, unconfirmed one that differs. */
+  async #standingAt(
+    end: StoredEnd,
+    entries: readonly SnapshotEntry[],
+    name: LineageOrCluster,
+    signal: AbortSignal,
+  ) {
+    const standing = standingOf(entries, name);
+    const snapshots = snapshotsOf(entries, lineageNamed(entries, name));
+    const [newest, base] = [snapshots[0], snapshots.find(({ id }) => id === end.snapshot?.id)];
+    const { open } = this.#deps;
+    if (!open || !newest || standing.isUnconfirmed || !isStillUnconfirmed(base)) return standing;
+    const isSame = await this.#within(storeTimeoutMs, signal, async (inTime) => {
+      const { catalogue, keys } = await untilAborted(open(), inTime);
+      const source = { objects: catalogue.store.objects, keys, signal: inTime };
+      return leadsToEnd(newest.record, end, source);
+    });
+    return { ...standing, isUnconfirmed: isSame === false };
   }
 
   /** S36: reads one voter at a time, beginning with the one that has waited longest. */

@@ -743,23 +743,55 @@ test('S38: a history stays confirmed once the members have agreed with it', asyn
 });
 
 test.each([
+  [stored.slice(0, 2), true],
+  [damaged.slice(0, 2), false],
+  // These snapshots also have the write that followed their revision.
   [stored, true],
-  [damaged, false],
+  [stored.with(2, 'job=open'), false],
 ])('S38: the log of an older snapshot confirms only one that matches it: %j', async (...row) => {
   const [writes, isConfirmed] = row;
-  const { set, objects, clusterIds, writerAt, entries } = await backedUp(3, { isFirstAlone: true });
+  const backup = await backedUp(3, { isFirstAlone: true });
+  const { set, objects, endpoints, clusterIds, writerAt, entries } = backup;
+  const { status } = endpoints[1];
+  const early = vi.spyOn(endpoints[1], 'status');
+  early.mockImplementation(async () => ({ ...(await status()), revision: 3 }));
   // Member 1 stores its first snapshot at the same time, so it lists nothing.
   const listing = vi.spyOn(objects, 'list').mockResolvedValue([]);
-  set(stored, writes.slice(0, 2));
+  set(stored, writes);
   clusterIds.splice(0, 3, 'c2', 'c1', 'c2');
   await writerAt(1).take();
   listing.mockRestore();
+  early.mockRestore();
   set(stored, stored);
   clusterIds.fill('c1');
   expect(await writerAt(0, 'first').examine()).toEqual({ kind: 'intact' });
   const [{ record, isSettled = false }] = await entries();
   expect(record).toMatchObject({ revision: 3, ordinal: 0, isUnconfirmed: true });
   expect(isSettled).toBe(isConfirmed);
+});
+
+test.each([
+  [damaged, { kind: 'contradicted', isDisputed: true }],
+  [stored, { kind: 'damaged', memberIds: ['1'] }],
+])('S38: a confirmed snapshot vouches only for an older log that matches: %j', async (...row) => {
+  const [writes, judgement] = row;
+  for (const isAsked of [false, true]) {
+    const backup = await backedUp(3, { isFirstAlone: true });
+    const { set, objects, clusterIds, writerAt, entries, outcome } = backup;
+    // Members 1 and 2 store a first snapshot at the same time, so they list nothing.
+    const listing = vi.spyOn(objects, 'list').mockResolvedValue([]);
+    set(stored, writes.slice(0, 2), writes.slice(0, 2));
+    clusterIds[0] = 'c2';
+    await writerAt(1).take();
+    listing.mockRestore();
+    expect((await entries()).map(({ record }) => record.isUnconfirmed)).toEqual([undefined, true]);
+    set(stored, damaged);
+    clusterIds.splice(0, 3, 'c1', 'c1', 'c2');
+    if (isAsked) {
+      await writerAt(1).take();
+      expect((await outcome()).asks).toBe(writes === damaged);
+    } else expect(await writerAt(0, 'first').examine()).toMatchObject(judgement);
+  }
 });
 
 test('S38: a member that was read still counts when the time for the next is up', async () => {
