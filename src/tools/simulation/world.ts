@@ -379,6 +379,17 @@ export class World implements SharedWorld {
     return this.#rollBacks.some((one) => atMs > one.copiedAtMs && atMs <= one.atMs);
   }
 
+  /** Like `isForgotten`, unless a later copy has brought this point in time back. */
+  isStillForgotten({ atMs }: { readonly atMs: number }): boolean {
+    let presentMs = Number.POSITIVE_INFINITY;
+    for (const one of this.#rollBacks.toReversed()) {
+      if (one.atMs > presentMs) continue;
+      if (atMs > one.copiedAtMs) return atMs <= one.atMs;
+      presentMs = one.copiedAtMs;
+    }
+    return false;
+  }
+
   /** The ids of all clusters in which a node of ours ever ran. */
   get clusterIds(): readonly ClusterId[] {
     return [...this.etcd.clusterIds].filter((id) => !this.strangers.has(id));

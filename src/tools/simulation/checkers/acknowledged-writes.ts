@@ -82,7 +82,7 @@ export class AcknowledgedWrites implements Checker {
     );
     // Ignore restores that were undone by a rollback of the whole cluster.
     const successors = [...this.#origins.values()]
-      .filter((origin) => !world.isForgotten(origin))
+      .filter((origin) => !world.isStillForgotten(origin))
       .filter(({ keyspace }) => keyspace.clusterId === clusterId);
     for (const successor of successors) this.#checkSuccessor(world, writes, successor);
     if (successors.length > 0) return;
