@@ -114,7 +114,7 @@ export async function findDigest(
  */
 export async function leadsToEnd(
   record: SnapshotRecord,
-  { snapshot }: StoredEnd,
+  { snapshot, point }: StoredEnd,
   source: SegmentSource,
 ): Promise<boolean | null> {
   if (snapshot?.id === record.id) return true;
@@ -122,9 +122,13 @@ export async function leadsToEnd(
     const own = proofOfSnapshot(record, source.keys);
     if (own === null || snapshot === undefined) return null;
     // A snapshot that was taken during writes has revisions after that of its record.
-    const revision = lastRevisionOfRange(own);
+    const last = lastRevisionOfRange(own);
+    const revision = Math.max(record.revision, Math.min(last, point.revision));
+    const digest = digestAt(own, revision);
     const stored = await findDigest([snapshot], revision, source);
-    return stored === null ? null : stored === digestAt(own, revision);
+    if (digest === null || stored === null) return null;
+    if (digest !== stored) return false;
+    return revision === last ? true : null;
   };
   return compare().catch(nullIfDamaged);
 }

@@ -771,25 +771,31 @@ test.each([
 });
 
 test.each([
-  [damaged, { kind: 'contradicted', isDisputed: true }],
-  [stored, { kind: 'damaged', memberIds: ['1'] }],
+  [damaged.slice(0, 2), { kind: 'contradicted', isDisputed: true }],
+  // This snapshot also has writes that the log lacks.
+  [[...damaged, 'later=1'], { kind: 'contradicted', isDisputed: true }],
+  [stored.slice(0, 2), { kind: 'damaged', memberIds: ['1'] }],
 ])('S38: a confirmed snapshot vouches only for an older log that matches: %j', async (...row) => {
   const [writes, judgement] = row;
   for (const isAsked of [false, true]) {
     const backup = await backedUp(3, { isFirstAlone: true });
-    const { set, objects, clusterIds, writerAt, entries, outcome } = backup;
+    const { set, objects, endpoints, clusterIds, writerAt, entries, outcome } = backup;
+    const { status } = endpoints[1];
+    const early = vi.spyOn(endpoints[1], 'status');
+    early.mockImplementation(async () => ({ ...(await status()), revision: 3 }));
     // Members 1 and 2 store a first snapshot at the same time, so they list nothing.
     const listing = vi.spyOn(objects, 'list').mockResolvedValue([]);
-    set(stored, writes.slice(0, 2), writes.slice(0, 2));
+    set(stored, writes, writes);
     clusterIds[0] = 'c2';
     await writerAt(1).take();
     listing.mockRestore();
+    early.mockRestore();
     expect((await entries()).map(({ record }) => record.isUnconfirmed)).toEqual([undefined, true]);
     set(stored, damaged);
     clusterIds.splice(0, 3, 'c1', 'c1', 'c2');
     if (isAsked) {
       await writerAt(1).take();
-      expect((await outcome()).asks).toBe(writes === damaged);
+      expect((await outcome()).asks).toBe(judgement.kind === 'contradicted');
     } else expect(await writerAt(0, 'first').examine()).toMatchObject(judgement);
   }
 });
