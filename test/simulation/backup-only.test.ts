@@ -462,3 +462,38 @@ test('S35: a stopping process may store unverified changes of a reverted cluster
   });
   expect(violations).toEqual([]);
 });
+
+test('S38: the only member is no witness once its damaged value is overwritten', async () => {
+  const { violations, knownRisks } = await runBackupScenario({
+    seed: 32365225,
+    backup: {
+      size: 1,
+      endpoints: 'one-wrong',
+      delayMs: 1000,
+      snapshotEveryMs: 60000,
+      verifyIntervalMs: 20000,
+      keepMs: 60000,
+      keepCount: 2,
+      workload: 'mixed',
+      scanMs: 4000,
+    },
+    faults: [
+      {
+        kind: 'value-damaged',
+        atMs: 30465,
+        forMs: 4000,
+        machines: [0],
+        strength: 0.024457212071865797,
+      },
+      {
+        kind: 'backup-stopped',
+        atMs: 42087,
+        forMs: 8004,
+        machines: [0],
+        strength: 0.7270279179792851,
+      },
+    ],
+  });
+  expect(violations).toEqual([]);
+  expect(knownRisks).toContain('damage-like-rollback');
+});

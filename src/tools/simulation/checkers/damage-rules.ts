@@ -94,7 +94,9 @@ export class DamageRules {
       if (member.data.damage) this.#damaged.set(member.id, member);
     const voters = scene.reachableVoters();
     const hasIntact = !voters.every(differs);
-    if (!hasIntact) this.#aloneAtMs = scene.nowMs();
+    // A new value repairs a member's keys, but not the history that e2d compares with the backup.
+    const isOwnWitness = voters.length === 1 && voters.every(({ data }) => data.damage);
+    if (!hasIntact || isOwnWitness) this.#aloneAtMs = scene.nowMs();
     const unnamed = voters.find((one) => one.machine.hasSkippedWrites && !scene.isNamed(one));
     const isNoticeable = unnamed !== undefined && hasIntact && scene.isCalm();
     this.#noticeableSinceMs = isNoticeable ? (this.#noticeableSinceMs ?? scene.nowMs()) : null;
