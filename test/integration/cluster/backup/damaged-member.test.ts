@@ -127,6 +127,8 @@ test('S38: one damaged member of three never spoils the backup', async () => {
   await succeeds(leader, 'switchover', '--to', `${other.name}`);
   await writer.killE2d();
   writer.start();
+  // A transaction that was under way can write the correct value again.
+  expect(await valuesIn(join(other.dataDir, 'member', 'snap', 'db'))).toEqual([wrong]);
   await expectNamed(other);
   await waitUntil(async () => (await cluster.backupWriter()) !== other, {
     what: 'an intact member writes the backup',
